@@ -131,9 +131,10 @@ export const poolNotJoined: CodeRule = {
 
 export const runtimeEdited: CodeRule = {
   id: 'runtime-edited',
-  title: 'A file of the runtime has been edited',
+  title: "The runtime's files or settings have been edited",
   severity: 'warning',
-  problem: 'Rewrites rely on the runtime as it was written, and `update` refuses to replace an edited file.',
+  problem:
+    'Rewrites rely on the runtime as it was written, and on settings that agree with `outboxify.json`. `update` refuses to replace an edited file of the runtime.',
   solution: 'Save what you need of the edit, then run `outboxify update --overwrite --write`.',
 };
 
@@ -142,7 +143,7 @@ export const runtimeOutdated: CodeRule = {
   title: 'The runtime is from another version',
   severity: 'warning',
   problem:
-    'The copy lacks a file, or another version of outboxify wrote it. It may lack fixes, and features that rewrites need.',
+    'Another version of outboxify wrote the generated code, or a file of it is missing. The service runs as before, but gets no new rewrite until it is updated.',
   solution: 'Run `outboxify update --write`.',
 };
 

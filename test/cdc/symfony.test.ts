@@ -15,6 +15,7 @@ const root = temporaryProject({
     autoload: { 'psr-4': { 'App\\': 'src/' } },
   }),
   'config/packages/doctrine.yaml': 'doctrine:\n  dbal:\n    driver: pdo_pgsql\n',
+  'config/bundles.php': '<?php\nreturn [\n];\n',
   'src/Kernel.php': '<?php\nnamespace App;\nclass Kernel {}\n',
   'src/Fact.php': '<?php\nnamespace App;\ninterface Fact {}\n',
   'src/Order/Placed.php':

@@ -27,7 +27,7 @@ const edits: Record<string, readonly [file: string, from: string | RegExp, to: s
   sendInside: [FILE, STORE, STORE + SEND, 'error event-misused'],
   unknownHandle: [FILE, /await transaction.*/, `${save} ${STORE.replace('tx', 'flag')}`, 'warning protection-not-sure'],
   noRoute: [FILE, '(loansRoute)', '([])', 'error missing-route', 'error new-dual-write'],
-  routeNotRecovered: ['src/outbox/routes/loans.js', /^recoverRoute[^]*?;/m, '', 'error missing-route'],
+  routeNotRecovered: ['src/outbox/routes/loans.js', /recoverRoute\(/, '(', 'error missing-route'],
   clientNotOffered: [FILE, /^recoverWith.*/m, '', 'error missing-route', 'warning missing-client'],
   otherQueueOffered: [FILE, 'send(queue)', "send(new Queue('returns'))", 'error missing-client'],
   unknownQueueOffered: [FILE, 'send(queue)', 'send(globalThis.queues.loans)'],
@@ -51,7 +51,7 @@ test('check names each mistake in a patch by hand', async () => {
   const manifest = JSON.stringify({ name: 'library', dependencies: { knex: '*', pg: '*', bullmq: '*' } });
   // The scope leaves a route, a capture and an offer behind.
   const commands = [
-    'init --runtime package',
+    'init',
     'migration outbox --form explicit --write',
     'rewrite lend --to dual-publish --form captured --answer gap=as-is --write',
   ];

@@ -63,11 +63,11 @@ describe('the files in routes/', () => {
       'src/main.ts',
       `import { Kafka } from 'kafkajs';
 import knex from 'knex';
-import { kafkaBus } from './outbox/runtime/buses/kafkajs';
-import { capture } from './outbox/runtime/capture';
-import { enlist } from './outbox/runtime/enlist';
+import { kafkaBus } from '@outboxify/runtime/buses/kafkajs';
+import { capture } from '@outboxify/runtime/capture';
+import { enlist } from '@outboxify/runtime/enlist';
 import { orderPaid } from './outbox/routes/order-paid';
-import { withOutbox } from './outbox/runtime/scope';
+import { withOutbox } from '@outboxify/runtime/scope';
 
 const db = knex({ client: 'pg' });
 const producer = new Kafka({ brokers: [] }).producer();

@@ -8,7 +8,7 @@ import { gateReasons } from '../../src/plan/reasons.js';
 import { isSubscription } from '../../src/plan/subscriptions.js';
 import type { Figures } from '../../src/ops/figures.js';
 import type { EvidenceRecord } from '../../src/workspace/evidence.js';
-import { facts, finding, migrated, subscriber } from './handlers.js';
+import { facts, finding, migrated, outboxCode, subscriber } from './handlers.js';
 
 const none = { count: 0, isCapped: false };
 const healthy: Figures = {
@@ -35,7 +35,10 @@ const cutOver: EvidenceRecord = {
   by: 'kim',
   details: { instant: '2026-03-01T00:00:00Z' },
 };
-const relay = { ...migrated, 'src/outbox/relay/relay.ts': 'export {};' };
+const inboxCode = {
+  'src/outbox/index.ts': `${outboxCode['src/outbox/index.ts']}export { withInbox } from '@outboxify/runtime/with-inbox';\n`,
+};
+const relay = { ...migrated, ...inboxCode, 'src/outbox/relay/main.ts': 'export {};' };
 
 function project({
   stage = 'dual-publish' as Stage,
@@ -61,15 +64,13 @@ const codes = (stage: 'dual-publish' | 'outbox-only', all: ProjectFacts): readon
 describe('the gate before dual-publish', () => {
   test('needs the code and the migration', () => {
     expect(codes('dual-publish', project({ files: {}, figures: null }))).toEqual(['no-outbox']);
-    expect(codes('dual-publish', project({ files: { 'src/outbox/store.ts': '' }, figures: null }))).toEqual([
-      'no-outbox-migration',
-    ]);
+    expect(codes('dual-publish', project({ files: outboxCode, figures: null }))).toEqual(['no-outbox-migration']);
     expect(codes('dual-publish', project({ files: migrated, figures: null }))).toEqual([]);
   });
 
   test('believes a database that is asked more than the code', () => {
     expect(codes('dual-publish', project({ figures: { outbox: null, inbox: null } }))).toEqual(['outbox-not-migrated']);
-    expect(codes('dual-publish', project({ files: { 'src/outbox/store.ts': '' } }))).toEqual([]);
+    expect(codes('dual-publish', project({ files: outboxCode }))).toEqual([]);
   });
 });
 
@@ -319,7 +320,6 @@ describe('what comes next', () => {
       canInbox: () => true,
       ...more,
     }).map(({ id, targets }) => `${id} ${targets.map(({ name }) => name).join(',')}`.trim())[0];
-  const inboxCode = { 'src/outbox/inbox.ts': 'export {};' };
 
   test('walks from init to the end', () => {
     const legacy = { stage: 'legacy' as const, inbox: false, evidence: [], figures: null };
@@ -331,9 +331,7 @@ describe('what comes next', () => {
     expect(first(project({ ...legacy, files: {} }))).toBe('outbox-table orders');
     expect(first(project({ ...legacy, files: migrated }))).toBe('dual-publish Orders.place');
     const refused = { canRewrite: () => false };
-    expect(first(project({ ...legacy, files: migrated }), refused)).toBe('upgrade orders');
-    const upgraded = { ...migrated, 'src/outbox/scope.ts': '', 'src/outbox/delivery-column.ts': '' };
-    expect(first(project({ ...legacy, files: upgraded }), refused)).toBe('inbox-table orders');
+    expect(first(project({ ...legacy, files: migrated }), refused)).toBe('inbox-table orders');
     expect(first(project({ inbox: false, files: migrated, evidence: [], figures: null }))).toBe('inbox-table orders');
     expect(first(project({ inbox: false, files: { ...migrated, ...inboxCode }, evidence: [], figures: null }))).toBe(
       'inbox Mails.onPlaced',

@@ -67,8 +67,10 @@ export const service: ServiceConfig = {
   migrations: { tool: 'typeorm', directory: 'src/migrations' },
 };
 
+export const outboxCode = { 'src/outbox/index.ts': "export { withOutbox } from '@outboxify/runtime/scope';\n" };
+
 export const migrated: Readonly<Record<string, string>> = {
-  'src/outbox/store.ts': 'export {};',
+  ...outboxCode,
   'src/migrations/1-create-outbox.ts': 'class A { async up(q) { await q.query(`CREATE TABLE "outbox" (id uuid)`); } }',
 };
 

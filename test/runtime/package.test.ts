@@ -5,7 +5,7 @@ import { orderProject } from '../cli/project.js';
 import { tarball, unusedTarball } from '../cli/tarball.js';
 import { commitAll, git } from '../pack/install.js';
 import { temporaryProject } from '../project.js';
-import { run, runOk } from '../command-line.js';
+import { runOk } from '../command-line.js';
 
 const init = ['init', '--runtime', 'package'];
 const manifest = (name: string, dependencies: object): string =>
@@ -73,11 +73,4 @@ it('gives every service the tarball that one of them has', async () => {
   await runOk(root, init);
   await runOk(root, ['migration', 'outbox', '--service', 'b', '--tool', 'sql', '--write']);
   expect(readFileSync(path.join(root, 'apps/b/package.json'), 'utf8')).toContain('"file:../../vendor/runtime.tgz"');
-});
-
-it('refuses a service that has a copy', async () => {
-  const root = example('tickets');
-  await runOk(root, ['migration', 'inbox', '--write']);
-  const { exitCode, stdout, stderr } = await run(root, [...init, '--force']);
-  expect([exitCode, stdout + stderr]).toEqual([2, expect.stringContaining('has generated code already')]);
 });

@@ -67,7 +67,6 @@ describe('a configuration that is taken', () => {
         database: 'postgresql',
         migrations: { tool: 'typeorm', directory: 'apps/a/src/migrations' },
         outbox: 'apps/a/src/outbox',
-        runtime: 'apps/a/src/outbox/runtime',
         databaseUrlEnv: 'A_URL',
       },
     ]);

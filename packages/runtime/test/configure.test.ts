@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
-import { beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import type { Configuration } from '../build/index.js';
+import { createRequire } from 'node:module';
 
 const settings: Configuration = {
   dataLayer: { kind: 'dataLayer', name: 'knex', modules: {} },
@@ -12,27 +13,30 @@ const settings: Configuration = {
   traceparent: false,
 };
 
+const require = createRequire(import.meta.url);
+
 function loadAnew() {
-  vi.resetModules();
-  return import('../build/index.js');
+  const file = require.resolve('@outboxify/runtime');
+  delete require.cache[file];
+  return require(file);
 }
 
 beforeEach(() => void Reflect.deleteProperty(globalThis, Symbol.for('outboxify.settings.v1')));
 
 it('refuses use before configure', async () => {
-  const { loadVariant } = await loadAnew();
+  const { loadVariant } = loadAnew();
   expect(() => loadVariant('rows')).toThrow(/before configure.*runtime-settings/);
 });
 
 it('takes the same settings again, and refuses others, also in a second instance', async () => {
-  (await loadAnew()).configure(settings);
-  const { configure } = await loadAnew();
+  loadAnew().configure(settings);
+  const { configure } = loadAnew();
   configure({ ...settings });
   expect(() => configure({ ...settings, outbox: 'events' })).toThrow("differ in 'outbox'");
 });
 
 it('refuses settings that are incomplete, or written for a later version', async () => {
-  const { configure } = await loadAnew();
+  const { configure } = loadAnew();
   expect(() => configure({ ...settings, dialect: 'mysql' as never })).toThrow("needs 'dialect'");
   expect(() => configure({ ...settings, minVersion: '100.0.0' })).toThrow('needs 100.0.0 or later');
 });

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { posix as path } from 'node:path';
 import { globSync } from 'tinyglobby';
 import { expect, test } from 'vitest';
-import { movedExports, sources, variantsByModule } from '../build/modules.mjs';
+import { sources, variantsByModule } from '../build/modules.mjs';
 
 const root = 'packages/runtime/src';
 const read = (file) => readFileSync(path.join(root, file), 'utf8');
@@ -22,7 +22,7 @@ const selections = [...variantsByModule].flatMap(([module, variants]) =>
   variants.map((variant) => ({ from: sources[module], to: sources[`${module}.${variant}`] })),
 );
 
-/** MongoDB's store names a variant of `database` for its types. Both the package and a copy load the selector instead. */
+/** MongoDB's store names a variant of `database` for its types. The package loads the selector instead. */
 const betweenFolders = imports
   .filter(({ from }) => selections.every((each) => each.from !== from))
   .map(({ from, to }) => ({ from, to: to === sources['database.mongodb'] ? sources.database : to }));
@@ -57,14 +57,9 @@ test('the explicit form imports nothing of the scope, whichever library a servic
   expect([...reached].filter((stem) => /^(?:scope|manual|output)\//.test(stem))).toEqual([]);
 });
 
-// In a cycle, a CommonJS copy and the package's selectors would see exports that are still empty.
+// In a cycle, the package's modules would see exports that are still empty.
 test('no files import each other, whichever variants a service has', () => {
-  const reExports = Object.entries(movedExports).flatMap(([module, moved]) =>
-    Object.keys(moved)
-      .filter((to) => moved[to].some((name) => !name.startsWith('type ')))
-      .map((to) => ({ from: sources[module], to })),
-  );
-  expect(findCycles([...imports, ...selections, ...reExports])).toEqual([]);
+  expect(findCycles([...imports, ...selections])).toEqual([]);
 });
 
 test('no folders side by side import each other, at any depth', () => {

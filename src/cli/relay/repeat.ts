@@ -2,7 +2,7 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
 import type { Subscriber } from '../../core/finding.js';
-import { invocation, shellWord } from '../../core/invocation.js';
+import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
 import { readServiceRecovery } from '../../set-up/relay/service-recovery.js';
 import { canChooseRepeats, readRepeat, type Repeat } from '../../set-up/relay/settings.js';
@@ -60,7 +60,7 @@ export function planRepeat(workspace: Workspace, options: RelayOptions, audience
   const leftOut = describeLeftOut(selected.filter((copy) => !canRepeat(copy)));
   const kept = isStopping && canChooseRepeats(workspace, service) ? [] : readRepeat(workspace, service, exists);
   if (kept === 'all') {
-    const cause = explainRepeatingAll(workspace, service);
+    const cause = explainRepeatingAll(service);
     return {
       repeat: 'all',
       gate: isStopping ? [] : [...findUnknownSubscribers(asked), ...audience.gate],
@@ -139,18 +139,8 @@ function describeLeftOut(copies: readonly Copy[]): string {
   return ` Stored calls are left out (${calls.join(', ')}): no inbox can catch what a second run removes, replaces or writes. An unsent one is still delivered.`;
 }
 
-function explainRepeatingAll(workspace: Workspace, service: ServiceConfig): Reason {
-  const flags = `--service ${shellWord(service.name)} --write`;
-  if (readServiceRecovery(workspace, service) === null)
-    return {
-      code: 'no-recovery',
-      message: `'${service.name}' has no recovery, so its relay has to repeat every event.`,
-    };
-  const stop = `'${invocation} relay --no-repeat ${flags}' stops the second copies`;
-  const message = canChooseRepeats(workspace, service)
-    ? `${stop}.`
-    : `${stop}, after '${invocation} update ${flags}'. If the runtime is a package, install its new version first.`;
-  return { code: 'older-code', message };
+function explainRepeatingAll({ name }: ServiceConfig): Reason {
+  return { code: 'no-recovery', message: `'${name}' has no recovery, so its relay has to repeat every event.` };
 }
 
 function listNames(copies: readonly Copy[]): string {

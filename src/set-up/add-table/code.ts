@@ -13,7 +13,7 @@ import { withSettings } from '../../outbox-code/node/settings.js';
 
 /** The code that stores events or turns copies away, or why the table comes without it. */
 export function codeBeside(
-  { workspace, config, service, role }: MigrationRequest,
+  { workspace, config, service, role, isManual }: MigrationRequest,
   dialect: NonNullable<ServiceConfig['database']>,
 ): readonly NewFile[] | Reason {
   const { tables } = config;
@@ -23,7 +23,12 @@ export function codeBeside(
     return { code: 'table-only', message: `This is the table without the code that works with the ${role}: ${why}.` };
   }
   if (platformOf(service) === 'symfony') return renderSymfonyFiles({ workspace, service, tables }, role);
-  return renderServiceFiles(workspace, { ...service, database: dialect }, tables, role === 'outbox' ? ['routes'] : []);
+  return renderServiceFiles(
+    workspace,
+    { ...service, database: dialect },
+    tables,
+    role === 'outbox' && isManual === true ? ['routes'] : [],
+  );
 }
 
 const TRACED = /traceparent(?!: false)/;

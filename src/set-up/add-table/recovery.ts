@@ -1,11 +1,12 @@
 import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
-import { planInboxDays } from '../../outbox-code/node/recovery.js';
+import { planInboxDays, readRecovery } from '../../outbox-code/node/recovery.js';
 import { hasTableCode } from '../../outbox-code/node/table-code.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { isExported } from '../../workspace/entry.js';
 import { hasSymfonyCode } from '../../outbox-code/common/php-application.js';
 import { chain, withChanges } from '../../workspace/changes.js';
+import { hasRelay } from '../../plan/facts.js';
 
 export const NOTICE =
   'The service will itself send an event that was stored but not sent within 30 s; a subscriber can get a duplicate, as when the process died just after a send, or a send failed that had arrived.';
@@ -41,9 +42,9 @@ export function withInboxPurge({ workspace, service, role }: MigrationRequest, p
   };
 }
 
-/** Recovery comes with the first set-up that has both an outbox and a joined or registered pool. */
+/** Recovery comes with the first set-up that has both an outbox and a joined or registered pool. A relay does its work. */
 export function withRecovery(
-  { workspace, config, service: given, role }: MigrationRequest,
+  { workspace, service: given, role }: MigrationRequest,
   plan: MigrationPlan,
 ): MigrationPlan {
   const followUps = [
@@ -58,7 +59,7 @@ export function withRecovery(
     plan.poolExport !== undefined ||
     ['joinPool', 'registerDatabase'].some((name) => isExported(workspace, service, name));
   if (plan.followUps.some(({ code }) => code === 'pool-not-joined')) return plan;
-  const isWanted = !hasTableCode(workspace, service, role) || (plan.joinedIn ?? []).length > 0;
+  const isWanted = readRecovery(workspace, service) === null && !hasRelay(workspace, service);
   if (!isWanted || !isJoined || plan.refusals.length > 0) return plan;
   return { ...plan, startsRecovery: true, followUps };
 }

@@ -28,7 +28,6 @@ import { planMigration, type MigrationPlan, type MigrationRequest } from './plan
 import { planDependency, type Dependency } from '../package/runtime-dependency.js';
 import { checkSymfonyCode } from './symfony.js';
 import { planTenants } from './tenants.js';
-import { withoutUnusedRoutes } from './unused-routes.js';
 import { findUntriedVersions } from './untried-versions.js';
 import { checkMysqlVersion } from './old-mysql.js';
 import { withOrmDependency } from './orm-dependency.js';
@@ -134,7 +133,7 @@ export async function planSetUp(
   };
   const findings = (): Promise<readonly Finding[]> => findingsOfService(analyser, project, service);
   const planned = planMigration(request);
-  const joined = withoutUnusedRoutes(request, withRecovery(request, await withJoin(analyser, request, planned)));
+  const joined = withRecovery(request, await withJoin(analyser, request, planned));
   const listing = await withListedMigrations(request, await withEntry(findings, request, joined));
   const plan = withOrmDependency(request, withInboxPurge(request, listing));
   const symfony = checkSymfonyCode(request, plan);

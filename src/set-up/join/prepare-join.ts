@@ -122,6 +122,6 @@ export function toRegisterByHand(
   obstacle: string,
   place: string | null = null,
 ): Reason {
-  const message = `The outbox of '${name}' does not know its database yet: ${obstacle}. Until it does, there is no recovery, and more handlers are refused. ${adviseNamingPool(name, place)}. Or pass it to 'registerDatabase' of '${outbox}' yourself, and run '${invocation} recovery --service ${shellWord(name)} --write'.`;
+  const message = `The outbox of '${name}' does not know its database yet: ${obstacle}. Until it does, there is no recovery, and more handlers are refused. ${adviseNamingPool(name, place)}. Or pass it to 'registerDatabase' of '${outbox}' yourself, and run '${invocation} migration outbox --service ${shellWord(name)} --write'.`;
   return { code: 'pool-not-joined', message };
 }

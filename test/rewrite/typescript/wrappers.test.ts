@@ -237,8 +237,7 @@ describe('a package whose name does not tell its driver', () => {
 
   it("leads every command to the setting 'orm', which also tells the database", async () => {
     const { cwd, run, read, migrate } = await setUp(files, ['@port/store']);
-    expect(JSON.stringify(await run('init', '--runtime', 'package'))).toContain("'orm'");
-    const { stdout, stderr } = await outboxify(['init'], { cwd });
+    const { stdout, stderr } = await outboxify(['init', '--force'], { cwd });
     expect(stdout + stderr).toContain("'orm'");
     expect((await outboxify(['scan'], { cwd })).stdout).toMatch(/^One obstacle blocks 3 of the 3 .*'orm'/);
     for (const { rewrite } of (await run('scan')).findings) expect(rewrite.reasons[0].message).toContain("'orm'");

@@ -43,6 +43,7 @@ describe('outboxify migration', () => {
     expect(written.outcome).toEqual({
       ...outcome,
       outcome: 'written',
+      reasons: expect.arrayContaining([...outcome.reasons]),
       files: [...outcome.files, record],
       patch: expect.stringContaining(outcome.patch) as string,
     });
@@ -75,22 +76,17 @@ describe('outboxify migration', () => {
     const root = temporaryProject({ ...single, ...prettier, 'src/main.ts': "import 'reflect-metadata'\r\n" });
     const { outcome } = await migration(root, { write: true });
     const { check } = await import('prettier');
-    const files = outcome.files.map(({ path: file }) => ({ file, text: readFileSync(path.join(root, file), 'utf8') }));
-    expect(files.length).toBeGreaterThan(4);
-    for (const { file, text } of files.filter((each) => !/\.(?:prettierignore|gitattributes)$/.test(each.file))) {
-      // The runtime is copied unchanged, apart from its line ends.
-      if (file.includes('/runtime/')) expect(text).not.toMatch(/[^\r]\n/);
-      else
-        expect([
-          file,
-          await check(text, { semi: false, singleQuote: true, tabWidth: 4, endOfLine: 'crlf', filepath: file }),
-        ]).toEqual([file, true]);
+    const files = outcome.files.map(({ path: file }) => file).filter((file) => file.endsWith('.ts'));
+    expect(files).toHaveLength(4);
+    for (const file of files) {
+      const options = { semi: false, singleQuote: true, tabWidth: 4, endOfLine: 'crlf', filepath: file } as const;
+      expect(await check(readFileSync(path.join(root, file), 'utf8'), options), file).toBe(true);
     }
     expect((await migration(root, { write: true })).outcome.outcome).toBe('nothing-to-do');
   });
 
   it('refuses with exit code 1 where a file is in the way, and writes none of the others', async () => {
-    const root = temporaryProject({ ...single, 'src/outbox/routes.ts': 'export const routes = [];\n' });
+    const root = temporaryProject({ ...single, 'src/outbox/runtime-settings.ts': 'export const settings = [];\n' });
     const { code, outcome } = await migration(root, { write: true });
     expect([code, outcome.outcome, outcome.reasons.map((reason) => reason.code)]).toEqual([
       1,
@@ -98,7 +94,7 @@ describe('outboxify migration', () => {
       ['file-exists'],
     ]);
     expect(existsSync(path.join(root, 'src/migrations'))).toBe(false);
-    expect(readdirSync(path.join(root, 'src/outbox'))).toEqual(['routes.ts']);
+    expect(readdirSync(path.join(root, 'src/outbox'))).toEqual(['runtime-settings.ts']);
   });
 
   it('asks for the service where there are several, and writes below the one that is named', async () => {
@@ -115,7 +111,7 @@ describe('outboxify migration', () => {
     });
     await expect(migration(root, { service: 'shipping' })).rejects.toMatchObject({ code: 'unknown-service' });
     const { outcome } = await migration(root, { service: 'payments' });
-    expect(outcome.files.every((file) => file.path.startsWith('services/payments/src/'))).toBe(true);
+    expect(outcome.files.every((file) => file.path.startsWith('services/payments/'))).toBe(true);
   });
 
   it('takes the name of the migration', async () => {

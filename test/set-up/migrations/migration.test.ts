@@ -1,17 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { planMigration, type MigrationPlan } from '../../../src/set-up/add-table/plan.js';
 import type { Config } from '../../../src/core/config.js';
-import { importsOf } from '../../../src/outbox-code/node/place.js';
 import { createStatements } from '../../../src/sql/create.js';
-import { outboxTable } from '../../../src/sql/tables.js';
+import { defaultTables } from '../../../src/sql/tables.js';
 import { resolveServices } from '../../../src/workspace/services.js';
 import { toWords } from '../../../src/set-up/migrations/names.js';
 import { entityText } from '../../../src/set-up/migrations/typeorm/entity.js';
 import { migrationFileName } from '../../../src/set-up/migrations/typeorm/style.js';
 import { newTable } from '../../../src/sql/create.js';
 import { memoryWorkspace } from '../../../src/workspace/workspace.js';
-import { flatLayout } from '../../project.js';
 
+const outboxWithDelivery = newTable(defaultTables, 'outbox', 'postgresql').spec;
 const now = 1_750_000_000_000;
 const config: Config = {
   schemaVersion: 1,
@@ -34,7 +33,6 @@ function plan(
   const workspace = memoryWorkspace({
     'package.json': manifest,
     'src/data-source.ts': dataSource,
-    ...flatLayout,
     ...files,
   });
   const [service] = resolveServices(workspace, config);
@@ -59,26 +57,13 @@ function migrationOf({ changes }: MigrationPlan): { file: string; text: string }
   return { file: change.file, text: change.after ?? '' };
 }
 
-/** Returns the named files of the outbox folder, and then those that they import. */
-function withImportedFiles(changes, names) {
-  const files = new Set(names.split(' ').map((name) => `src/outbox/${name}.ts`));
-  for (const file of files)
-    for (const imported of importsOf(file, changes.find((each) => each.file === file).after)) files.add(imported);
-  return [...files];
-}
-
 describe('the migration of the outbox', () => {
   it('comes with the entity and the code of the step', () => {
-    const code = {
-      outbox: 'types database rows integration-event store routes scope enlist capture delivery-column',
-      inbox: 'types database rows inbox inbox-metrics',
-    };
-    for (const [role, names] of Object.entries(code)) {
-      const { changes } = plan({}, { role });
-      expect(changes.map(({ file }) => file)).toEqual([
+    for (const role of ['outbox', 'inbox']) {
+      expect(plan({}, { role }).changes.map(({ file }) => file)).toEqual([
         `src/migrations/1750000000000-create-${role}.ts`,
         `src/outbox/${role}-message.entity.ts`,
-        ...withImportedFiles(changes, names),
+        'src/outbox/runtime-settings.ts',
       ]);
     }
   });
@@ -192,13 +177,13 @@ describe('what is there already', () => {
   it.each([
     [
       'SQL',
-      createStatements(outboxTable, { schema: 'public', name: 'outbox' })
+      createStatements(outboxWithDelivery, { schema: 'public', name: 'outbox' })
         .map((sql) => `await queryRunner.query(\`${sql}\`);`)
         .join(' '),
     ],
     [
       'SQL in a double-quoted string',
-      createStatements(outboxTable, { schema: null, name: 'outbox' })
+      createStatements(outboxWithDelivery, { schema: null, name: 'outbox' })
         .map((sql) => `await queryRunner.query(${JSON.stringify(sql)});`)
         .join(' '),
     ],
@@ -211,16 +196,7 @@ describe('what is there already', () => {
       'src/migrations/1740000000000-own.ts': `export class Own1740000000000 { async up(queryRunner) { ${body} } }`,
     };
     expect(plan(files).changes.map(({ file }) => file)).not.toContainEqual(expect.stringContaining('migrations/'));
-    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 30 } });
-  });
-
-  it('a second table of another name is known to the statements of an earlier release', () => {
-    const older = (name) => `const inbox = '"${name}"';\n${withAll['src/outbox/rows.ts']}`;
-    const { changes } = plan(
-      { ...withAll, 'src/outbox/rows.ts': older('inbox') },
-      { role: 'inbox', tables: { inbox: 'seen' } },
-    );
-    expect(changes.find(({ file }) => file === 'src/outbox/rows.ts')?.after).toBe(older('seen'));
+    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 1 } });
   });
 
   it('a second table of another name is known to the statements that both share', () => {
@@ -234,16 +210,7 @@ describe('what is there already', () => {
         { ...withAll, 'src/outbox/runtime-settings.ts': rows?.after ?? '' },
         { role: 'inbox', tables: { inbox: 'processed_messages' } },
       ).changes.map(({ file }) => file),
-    ).not.toContain('src/outbox/rows.ts');
-  });
-
-  it('what outbox and inbox share may have changed in between, as long as it has the same exports', () => {
-    const shared = withAll['src/outbox/database.ts'] ?? '';
-    const files = (text: string): Record<string, string> => ({ ...withAll, 'src/outbox/database.ts': text });
-    expect(plan(files(shared.replaceAll('  ', '\t')), { role: 'inbox' }).refusals).toEqual([]);
-    expect(plan(files('export const database = connect();\n'), { role: 'inbox' }).refusals).toMatchObject([
-      { code: 'file-exists' },
-    ]);
+    ).not.toContain('src/outbox/runtime-settings.ts');
   });
 
   it('a table whose name only begins the same is another one', () => {
@@ -255,19 +222,19 @@ describe('what is there already', () => {
   });
 
   it('a file in the way is a refusal', () => {
-    expect(plan({ 'src/outbox/store.ts': 'export const store = 1;\n' }).refusals).toEqual([
+    expect(plan({ 'src/outbox/runtime-settings.ts': 'export const store = 1;\n' }).refusals).toEqual([
       {
         code: 'file-exists',
-        message: expect.stringContaining("'src/outbox/store.ts' exists and is not what would be written"),
+        message: expect.stringContaining("'src/outbox/runtime-settings.ts' exists and is not what would be written"),
       },
     ]);
   });
 
   it('an identical file is not', () => {
-    const store = 'src/outbox/store.ts';
-    const answer = plan({ [store]: withAll[store] ?? '' });
+    const settings = 'src/outbox/runtime-settings.ts';
+    const answer = plan({ [settings]: withAll[settings] ?? '' });
     expect(answer.refusals).toEqual([]);
-    expect(answer.changes.map(({ file }) => file)).not.toContain(store);
+    expect(answer.changes.map(({ file }) => file)).not.toContain(settings);
   });
 });
 

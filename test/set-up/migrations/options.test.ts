@@ -9,7 +9,7 @@ import type { MigrationOptions } from '../../../src/cli/options.js';
 import type { ChangeOutcome } from '../../../src/core/outcome.js';
 import { createStatements } from '../../../src/sql/create.js';
 import type { LiveColumn, LiveTable } from '../../../src/sql/live.js';
-import { outboxTable, type ColumnSpec } from '../../../src/sql/tables.js';
+import { deliveryColumn, outboxTable, type ColumnSpec } from '../../../src/sql/tables.js';
 import { defaultConfig } from '../../../src/workspace/config.js';
 import { resolveServices } from '../../../src/workspace/services.js';
 import { memoryWorkspace } from '../../../src/workspace/workspace.js';
@@ -76,10 +76,10 @@ describe('options of the table', () => {
   });
 
   it('say that a schema of its own has to be there', async () => {
-    expect((await migration(knex, { schema: 'messaging' })).outcome.reasons).toMatchObject([
-      { code: 'pool-not-joined' },
-      { code: 'schema-needed', message: expect.stringContaining('CREATE SCHEMA messaging') as string },
-    ]);
+    expect((await migration(knex, { schema: 'messaging' })).outcome.reasons).toContainEqual({
+      code: 'schema-needed',
+      message: expect.stringContaining('CREATE SCHEMA messaging'),
+    });
   });
 
   it('rename no tables of a service that has its code: it gets a configuration of its own in its folder', async () => {
@@ -194,12 +194,10 @@ describe('options of the table', () => {
   it('have the code keep the trace context only when it is asked for', async () => {
     const valuesOf = async (options: Partial<MigrationOptions>): Promise<string> => {
       const { read } = await migration(project(['typeorm', 'pg', '@opentelemetry/api']), { ...options, manual: true });
-      return ['runtime-settings', 'runtime/telemetry/trace-context', 'outbox-message.entity']
-        .map((name) => read(`src/outbox/${name}.ts`))
-        .join('');
+      return ['runtime-settings', 'outbox-message.entity'].map((name) => read(`src/outbox/${name}.ts`)).join('');
     };
     const [plain, traced] = [await valuesOf({}), await valuesOf({ traceparent: true })];
-    for (const text of ['traceparent: true', '@opentelemetry/api', 'traceparent!: string | null;'])
+    for (const text of ['traceparent: true', 'traceparent!: string | null;'])
       expect([plain.includes(text), traced.includes(text)]).toEqual([false, true]);
   });
 
@@ -259,7 +257,7 @@ describe('the index of a table that is in use', () => {
     kind: 'table',
     persistence: 'permanent',
     engine: null,
-    columns: outboxTable.columns.map(column),
+    columns: [...outboxTable.columns, deliveryColumn].map(column),
     indexes: [key],
     partitionKey: [],
     unloggedPartitions: [],

@@ -3,9 +3,11 @@ import { planMigration, type MigrationPlan } from '../../../src/set-up/add-table
 import type { Config } from '../../../src/core/config.js';
 import { nextName, type Naming } from '../../../src/set-up/migrations/names.js';
 import { createStatements } from '../../../src/sql/create.js';
-import { outboxTable, type Dialect } from '../../../src/sql/tables.js';
+import { type Dialect } from '../../../src/sql/tables.js';
 import { resolveServices } from '../../../src/workspace/services.js';
 import { memoryWorkspace } from '../../../src/workspace/workspace.js';
+import { newTable } from '../../../src/sql/create.js';
+import { defaultTables } from '../../../src/sql/tables.js';
 
 const now = 1_750_000_000_000;
 const config: Config = {
@@ -358,10 +360,15 @@ describe('a table that is there', () => {
     t.jsonb('payload').notNullable(); t.timestamp('occurred_at').notNullable(); t.timestamp('available_at').notNullable(); t.string('status', 16).notNullable(); t.timestamp('sent_at'); ${more} })`;
 
   it.each([
-    ['SQL', `knex.raw(\`${createStatements(outboxTable, { schema: null, name: 'outbox' }).join('; ')}\`)`],
+    [
+      'SQL',
+      `knex.raw(\`${createStatements(newTable(defaultTables, 'outbox', 'postgresql').spec, { schema: null, name: 'outbox' }).join('; ')}\`)`,
+    ],
     [
       'a builder',
-      builder("t.integer('attempts').notNullable(); t.text('last_error'); t.index(['status', 'occurred_at']);"),
+      builder(
+        "t.integer('attempts').notNullable(); t.text('last_error'); t.jsonb('delivery'); t.index(['status', 'occurred_at']);",
+      ),
     ],
   ])('by %s is left alone', (_, up) => {
     expect(made(up)).toMatchObject({ refusals: [], changes: [] });
@@ -369,7 +376,7 @@ describe('a table that is there', () => {
 
   it('is brought up to date as far as the migrations tell what it lacks', () => {
     const [change, second] = made(builder('')).changes;
-    expect(second).toBeUndefined();
+    expect(second?.after).toContain('ADD COLUMN "delivery" jsonb');
     expect(change?.file).toBe('migrations/20250615150640_upgrade_outbox.js');
     expect(change?.after).toContain('ADD COLUMN "attempts" integer NOT NULL DEFAULT 0');
     expect(change?.after).toContain('CREATE INDEX "idx_outbox_status_time"');

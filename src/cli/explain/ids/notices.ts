@@ -41,6 +41,8 @@ export const notices: Readonly<Record<string, string>> = {
     "Prisma's schema already has a model for that table. Remove it, or give the table another name in outboxify.json.",
   moved:
     "A folder has generated code, but is no service's outbox folder. Name it as 'outbox' of its service in outboxify.json.",
+  'no-delivery-column':
+    "The runtime needs the outbox's column 'delivery'. 'outboxify migration outbox --upgrade --write' adds it.",
   'no-drizzle-config':
     'There is no drizzle.config, or there are several. Run the command in the folder of the right one.',
   'no-drizzle-schema': "No schema file or table was found where Drizzle's configuration looks for them.",
@@ -49,20 +51,22 @@ export const notices: Readonly<Record<string, string>> = {
   'no-migration-tool': "No migration tool was found. Name one with '--tool'; 'sql' writes a plain script.",
   'no-prisma-schema': 'No Prisma schema with a datasource was found for the service.',
   'no-recovery':
-    "'--inside' and '--no-repeat' build on the service's recovery, and it has none. Add recovery before the relay, or leave the flag out.",
+    "'--inside' and '--no-repeat' build on the service's recovery, and it has none. Name its pool with 'outboxify migration outbox --pool', or leave the flag out.",
   'no-routes': 'The relay would have nothing to send. Bring a handler to dual-publish first.',
   'no-schemas': "Prisma supports no schemas on this database. Remove 'tables.schema' from outboxify.json.",
   'not-a-dependency':
     'The CI job has no source for outboxify: the project does not depend on it, and this copy has no git remote.',
   'not-in-lockfile': 'The CI job installs from a lockfile that lacks outboxify. Install it, and commit the lockfile.',
   'not-looked-at': 'This run did not check whether a rewrite is possible.',
-  'not-movable': 'The runtime cannot be moved, because a file is in the way or other code depends on its place.',
+  'not-movable':
+    'A copy of the runtime cannot be replaced with the package or the bundle yet. The message says what to change first.',
+  'not-needed': 'A file or a setting has no use any more. A file with edits of yours stays until you delete it.',
   'not-pushed': 'The CI job fetches a commit of outboxify that is not on its remote. Push it, or check out a release.',
   'old-compiler': "The project's Node, TypeScript or compiler settings are too old for the generated code.",
   'old-mysql':
     "MySQL 5.7 cannot skip locked rows, so several relays take turns. 'check --probe' and Debezium need MySQL 8.",
   'older-code':
-    "The service's generated code is from an earlier version. Run the 'outboxify update' command that the message names.",
+    "The service's generated code is from another version of outboxify. Run 'outboxify update --write', or what the message says.",
   'order-not-kept':
     "A relay inside the service does not keep the order of events. For that, run 'relay' without '--inside'.",
   'ordered-destination':
@@ -110,11 +114,7 @@ export const notices: Readonly<Record<string, string>> = {
     'Rows wait for the relay, and the connector may not have seen them. Let the relay publish them first.',
   'run-drizzle-kit':
     "The table is in Drizzle's schema. Create it with 'drizzle-kit push', or with 'drizzle-kit generate' and 'drizzle-kit migrate'.",
-  'runtime-differs':
-    "The runtime's package does not fit this service. The message says whether to upgrade the outbox or to use a copy.",
-  'runtime-copied':
-    "A Symfony application gets a copy of the runtime. 'outboxify update --bundle' replaces it with the bundle.",
-  'runtime-overwritten': 'A file of the runtime has your edits, which the move replaces. Save what you need first.',
+  'runtime-overwritten': 'A file of the runtime has your edits, which the update discards. Save what you need first.',
   'runtime-package-outdated': "The code needs a newer version of the runtime's package. Install it before you deploy.",
   'schedule-rotation': 'A partitioned outbox needs a daily job that creates new partitions and drops old ones.',
   'schema-chosen':

@@ -57,7 +57,7 @@ describe('place', () => {
     symlinkSync(path.resolve(import.meta.dirname, '../../../../node_modules'), path.join(cwd, 'node_modules'));
     const main = `(async () => {
     const { db, start, place } = require('./src/orders');
-    const { storedEvents } = require('./src/outbox/runtime/stored-events');
+    const { storedEvents } = require('@outboxify/runtime/stored-events');
     await db.raw('CREATE TABLE items (id int)');
     await db.migrate.latest({ directory: 'migrations' });
     await start();
