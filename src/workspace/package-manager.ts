@@ -107,6 +107,8 @@ export async function runLockUpdate(cwd: string, install: Install): Promise<Inst
     if (!(error instanceof UsageError)) throw error;
     return { cause: `'${name}' is not installed`, output: '' };
   } finally {
+    // npm notes the new versions there as installed, so its next install would keep the old ones. It can do without.
+    if (name === 'npm') rmSync(path.join(cwd, 'node_modules/.package-lock.json'), { force: true });
     rmSync(scratch, { recursive: true, force: true });
   }
 }

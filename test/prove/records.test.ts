@@ -110,7 +110,7 @@ it.each([
 });
 
 it('follows a source map', () => {
-  const options = { fileName: 'loans.ts', compilerOptions: { inlineSourceMap: true, alwaysStrict: false } };
+  const options = { fileName: 'loans.ts', compilerOptions: { inlineSourceMap: true } };
   const root = temporaryProject({ 'loans.js': ts.transpileModule('type A = 1;\n\nopen();', options).outputText });
   expect(createLocator(root)(`${path.join(root, 'loans.js')}:2:1`)).toEqual({
     file: 'loans.ts',
