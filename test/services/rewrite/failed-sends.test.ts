@@ -27,7 +27,7 @@ async function runRewritten({ packages, head, handlers, script, env }) {
       '\n',
     ),
   };
-  const { cwd, agree, write } = await project(files, packages);
+  const { cwd, agree, read, write } = await project(files, packages);
   for (const name of Object.keys(handlers))
     expect(JSON.parse(await agree(name)), name).toMatchObject({ outcome: 'written' });
   linkPackages(cwd, ['test/tools']);

@@ -99,7 +99,7 @@ const withFlags = Object.entries(flags).map(
 );
 
 describe('what stands between a write and its publish', () => {
-  let shared: Awaited<ReturnType<typeof project>>;
+  let shared: Awaited<ReturnType<typeof plannedProject>>;
 
   beforeAll(async () => {
     const handlers = Object.entries(cases).map(([name, [between]]) => [name, `${between}\n  ${add}`]);
