@@ -7,11 +7,11 @@ import { parse } from 'yaml';
 const read = (file) => readFileSync(file, 'utf8').replaceAll('\r\n', '\n');
 const RUNTIME = 'packages/runtime/src';
 
-/** @type {() => string[][]} Returns each described field of outboxify.json. */
+/** @type {() => string[][]} Returns each described field of outboxify.json that has an effect. */
 export function readConfigFields() {
   const list = ({ properties = {} }, prefix) =>
     Object.entries(properties).flatMap(([name, field]) => [
-      ...(field.description === undefined ? [] : [[prefix + name, field.description]]),
+      ...(field.description === undefined || field.deprecated ? [] : [[prefix + name, field.description]]),
       ...list(field.items ?? field, `${prefix}${name}${field.items ? '[]' : ''}.`),
     ]);
   return list(JSON.parse(read('schemas/config.schema.json')), '');

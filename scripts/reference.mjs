@@ -38,7 +38,7 @@ function commandSections() {
   const committing = commands.filter((command) => flagGroups(command).git.length > 0);
   const { common, git } = flagGroups(committing[0]);
   const describe = (option) => `${option.flags} ${describeFlag(option)}`;
-  const listOwn = (command) => [...flagGroups(command).usual, ...flagGroups(command).advanced];
+  const listOwn = (command) => [...flagGroups(command).usual, ...flagGroups(command).advanced].filter(({ hidden }) => !hidden);
   const findUsers = (option) => commands.filter((command) => listOwn(command).map(describe).includes(describe(option)));
   const isShared = (option) => findUsers(option).length > 1;
   const shared = new Map(commands.flatMap(listOwn).filter(isShared).map((option) => [describe(option), option]));
@@ -106,7 +106,8 @@ const sections = {
   Metrics: [namedTable(['Metric', 'Meaning'], readMetrics())],
   Alerts: [namedTable(['Alert', 'Meaning'], readAlerts())],
   'Events of the relay': [namedTable(['Event in its log', 'Meaning'], Object.entries(relayEvents))],
-  'Early commits': [namedTable(['Reason', 'Meaning'], Object.entries(earlyCommits))],
+  // No runtime reports `contention`. `explain` knows it for the sake of stored rows.
+  'Early commits': [namedTable(['Reason', 'Meaning'], Object.entries(earlyCommits).filter(([id]) => id !== 'contention'))],
   Questions: [
     'See [how to answer](commands.md#questions-and-risks).',
     table(

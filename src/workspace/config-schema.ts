@@ -76,17 +76,22 @@ const tables = z
   .partial()
   .transform((given) => ({ outbox: 'outbox', inbox: 'inbox', schema: null, ...given }));
 
+const retired = {
+  deprecated: true,
+  description: "Has no effect, since the runtime is always a dependency. 'outboxify update' removes it.",
+};
+
 const serviceSettings = z.strictObject({
   orm: z.literal([...ormIds, null]),
   buses: z.array(text),
   database: z.literal(['postgresql', 'mysql', 'mariadb', 'sqlite', 'mongodb', null]),
   migrations: z.strictObject({ tool: z.literal([...migrationToolIds, null]), directory: folder }).nullable(),
   outbox: folder.describe("Folder of the generated outbox code, relative to the project's root."),
-  runtime: folder.describe("Folder of a runtime that several Node services share, relative to the project's root."),
+  runtime: folder.meta(retired),
   runtimeImport: z
     .string("a package's name or a path alias, such as '@shop/outbox/dist'")
     .regex(/^[\w@#~][\w@./~-]*\w$/)
-    .describe('The specifier by which the service imports that folder; without it, a relative path.'),
+    .meta(retired),
   databaseUrlEnv: z
     .string('the name of an environment variable, never a connection string')
     .regex(/^[A-Za-z_]\w*$/)
@@ -100,7 +105,7 @@ const serviceSettings = z.strictObject({
   form: z
     .enum(['explicit', 'captured'])
     .describe(
-      'The form of the rewrites of this service. Without it: the explicit one where it fits and is no worse, else the captured one.',
+      'The form of the rewrites of this service: explicit is a plain transaction, and captured a scope. Without it: the explicit form where it fits and is no worse, else a scope.',
     ),
 });
 

@@ -6,7 +6,8 @@ const ID = /^[a-z]+(?:-[a-z\d]+)*$/;
 
 /** Returns the ids that the sources give to a `code`: as a field, a variable, or the argument of a function of the same file. */
 export function findPrintedIds(): readonly string[] {
-  return globSync('src/**/*.ts').flatMap((file) => {
+  // The codes in the configuration's schema are zod's, and are never printed.
+  return globSync('src/**/*.ts', { ignore: 'src/workspace/config-schema.ts' }).flatMap((file) => {
     const text = readFileSync(file, 'utf8');
     return /\bcode(?:: (?:string|[^,;\n]*')|:\n| =)/.test(text) ? idsIn(file, text) : [];
   });

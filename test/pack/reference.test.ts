@@ -5,6 +5,7 @@ import { findMessageId, findQuestionKind, findRule } from '../../src/cli/explain
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 import { findLoggedIds, findPrintedIds } from './printed-ids.js';
+import { findRaisedIds } from './raised-ids.js';
 
 test.each(['reference', 'runtime-api'])('docs/%s.md is what its script writes', (name) => {
   const current = execFileSync(process.execPath, [`scripts/${name}.mjs`, '--print'], { encoding: 'utf8' });
@@ -28,6 +29,14 @@ test('explain knows every id that is printed (add a new one in src/cli/explain/i
   const ids = [...new Set([...findPrintedIds(), ...findLoggedIds()])];
   expect(ids).toEqual(expect.arrayContaining(['wire-by-hand', 'not-pushed', 'unknown-type', 'message-fault', 'idle']));
   expect(ids.filter((id) => (findRule(id) ?? findQuestionKind(id) ?? findMessageId(id)) === null)).toEqual([]);
+});
+
+test('each id in docs/reference.md is raised somewhere', () => {
+  const [sections] = /^## Events of the relay$[^]*?^## Libraries$/m.exec(readFileSync('docs/reference.md', 'utf8'));
+  const ids = sections.match(/(?<=^\| \[?`)[^`]+/gm);
+  expect(ids).toEqual(expect.arrayContaining(['broker-down', 'idle', 'gap', 'new-dual-write', 'cache-table']));
+  const raised = findRaisedIds();
+  expect(ids.filter((id) => !raised.has(id))).toEqual([]);
 });
 
 test('explain describes an error in the configuration while that is broken', async () => {
