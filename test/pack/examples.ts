@@ -18,7 +18,7 @@ import { unusedTarball } from '../cli/tarball.js';
 import { copyOfProject, temporaryProject } from '../project.js';
 
 const MARKED_BLOCK = /^(<!-- (run|output|patch|source|append|sql) ?(.*?) -->\n```\w*\n)([^]*?)^```$/gm;
-const SET_UP = ['init --runtime package', 'migration outbox --write'];
+const SET_UP = ['init', 'migration outbox --write'];
 
 /** The fixture of each project, and the commands that have run in it before an example begins. */
 const projects: Readonly<Record<string, readonly string[]>> = {
@@ -27,7 +27,7 @@ const projects: Readonly<Record<string, readonly string[]>> = {
   recipes: ['recipes', ...SET_UP],
   database: ['recipes', ...SET_UP, 'rewrite placeOrder --to dual-publish --write'],
   tickets: ['apps/tickets', ...SET_UP],
-  hotel: ['apps/hotel', 'init', 'migration outbox --write'],
+  hotel: ['apps/hotel', ...SET_UP],
 };
 
 export class Examples {

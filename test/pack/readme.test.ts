@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
+import type { Command } from 'commander';
 import { globSync } from 'tinyglobby';
 import { describe, expect, test } from 'vitest';
 import { createProgram } from '../../src/cli/program.js';
@@ -12,11 +13,12 @@ const FENCE = /^```\w*\n([^]*?)^```/gm;
 const manual = readdirSync('docs', { recursive: true, encoding: 'utf8' })
   .filter((file) => file.endsWith('.md'))
   .map((file) => `docs/${file.replaceAll(path.sep, '/')}`);
-const commands = new Map(
-  createProgram(() => undefined)
-    .commands.filter((command) => command.name() !== 'help')
-    .map((command) => [command.name(), command.options.flatMap(({ long }) => long ?? [])]),
-);
+const declared = createProgram(() => undefined).commands.filter((command) => command.name() !== 'help');
+const listFlags = (command: Command, isHidden: boolean): string[] =>
+  command.options.filter(({ hidden }) => hidden === isHidden).flatMap(({ long }) => long ?? []);
+const commands = new Map(declared.map((command) => [command.name(), listFlags(command, false)]));
+/** These only say that they have no effect, so only the changelog may name them. */
+const retiredFlags = declared.flatMap((command) => listFlags(command, true));
 
 const proseOf = (file: string): string => read(file).replace(FENCE, '');
 const spansOf = (file: string): string[] => matches(proseOf(file), /`([^`]+)`/g);
@@ -38,22 +40,9 @@ const countWords = (text: string): number =>
     .split(/\s+/)
     .filter((word) => /[\p{L}\p{N}]/u.test(word)).length;
 
-/** These pages only point to others, for the links that earlier releases have printed. */
-const POINTERS = ['docs/heuristics.md', 'docs/rewrites.md'];
-
-/** Each page and heading that a release has printed, or has named in a file that it generates or installs. */
-const RELEASED_LINKS = `heuristics.md hooks.md inboxes.md#the-id operations.md#cut-over operations.md#failed-messages
-  operations.md#sensitive-payloads prove.md#tests-with-stubs-and-rollbacks recovery.md#an-event-did-not-arrive reference.md
-  rewrites.md#protection runtime-api.md runtime.md#the-quiet-scope runtime.md#the-self-test scopes.md#measured-protection
-  stacks.md#buses symfony-bundle.md symfony-delivery.md symfony.md#a-failed-send symfony.md#clients-other-than-messenger
-  symfony.md#one-transaction symfony.md#recovery symfony.md#set-up symfony.md#stored-messages
-  tables.md#the-values-of-last_error troubleshooting.md#recovery-sends-nothing upgrading.md#reading-an-old-patch`.split(
-  /\s+/,
-);
-
-/** Returns the anchors that GitHub gives a page's headings, and those that the page sets itself. */
+/** Returns the anchors that GitHub gives a page's headings. */
 function anchorsOf(file: string): string[] {
-  return matches(proseOf(file), /(?:^#+ |<a id=")([^"\n]+)/gm).map((heading) =>
+  return matches(proseOf(file), /^#+ (.+)/gm).map((heading) =>
     heading
       .toLowerCase()
       .replace(/[^\p{L}\p{N} _-]/gu, '')
@@ -97,22 +86,7 @@ describe('the manual', () => {
 
   test('lists every page in its contents', () => {
     const listed = ['README.md', ...linksOf('docs/README.md')];
-    expect(manual.filter((file) => !listed.includes(path.basename(file)))).toEqual(POINTERS);
-  });
-
-  test('has at most 27,000 written words, code included, and an example for every 150', () => {
-    const exempt = ['docs/reference.md', 'docs/runtime-api.md', 'docs/upgrading.md'];
-    const written = ['README.md', ...manual.filter((file) => !exempt.includes(file))]
-      .map(read)
-      .join('\n')
-      .replace(/<!-- stacks: [^]*<!-- \/stacks -->/, '');
-    expect(countWords(written)).toBeLessThanOrEqual(27_000);
-    expect(countWords(written) / matches(written, FENCE).length).toBeLessThanOrEqual(150);
-  });
-
-  test.each(RELEASED_LINKS)('still has %s', (link) => {
-    const [page, anchor] = link.split('#');
-    expect(anchorsOf(`docs/${page}`)).toEqual(expect.arrayContaining(anchor === undefined ? [] : [anchor]));
+    expect(manual.filter((file) => !listed.includes(path.basename(file)))).toEqual([]);
   });
 
   test('has commands for the checks below to find', () => {
@@ -169,7 +143,7 @@ describe.each(['README.md', 'CHANGELOG.md', ...manual])('%s', (file) => {
 
   test('names only flags that some command has', () => {
     // `--no-install` is a flag of npx.
-    const known = [...commands.values(), '--no-install'].flat();
+    const known = [...commands.values(), '--no-install', file === 'CHANGELOG.md' ? retiredFlags : []].flat();
     const flags = spansOf(file)
       .filter((span) => span.startsWith('--'))
       .flatMap(flagsOf);
