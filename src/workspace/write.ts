@@ -60,8 +60,8 @@ export function writeAll(changes: readonly PlacedChange[]): void {
     for (const folder of folders.reverse()) removeIfEmpty(folder);
     throw notWritable(current, error);
   }
-  for (const { file, absolute, after } of changes)
-    if (after === null && file.includes('/')) removeIfEmpty(path.dirname(absolute));
+  const emptied = changes.flatMap(({ file, absolute, after }) => (after === null ? listFolders(file, absolute) : []));
+  for (const folder of new Set(emptied.sort().reverse())) removeIfEmpty(folder);
 }
 
 /** Writes the new content beside the file, flushed to disk, with the mode of the file that it replaces. */
@@ -111,6 +111,12 @@ function putBack({ absolute, before }: PlacedChange): void {
   writeFlushed(temporary, before);
   if (mode !== undefined) chmodSync(temporary, mode & 0o7777);
   renameSync(temporary, absolute);
+}
+
+/** Returns the folders that a file's path names. */
+function listFolders(file: string, absolute: string): string[] {
+  const names = file.split('/').filter((name) => name !== '..');
+  return names.slice(1).map((_, up) => path.resolve(absolute, '../'.repeat(up + 1)));
 }
 
 function removeIfEmpty(folder: string): void {

@@ -56,6 +56,7 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
   if (options.moveRuntime === true || options.bundle === true)
     context.out.note("'--move-runtime' and '--bundle' have no effect: every update replaces a copy of the runtime.");
   const moved = movedRecords(context);
+  const copies = services.flatMap(({ service }) => findCopy(workspace, service) ?? []);
   const plans = [];
   const dependencies: Dependency[] = [];
   const settings = planRuntimeSettings(context);
@@ -76,7 +77,7 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
   const reasons = [...new Map(plans.flatMap((plan) => plan.reasons).map((each) => [each.message, each])).values()];
   const refusals = reasons.filter(({ code }) => REFUSALS.includes(code));
   if (refusals.length > 0) {
-    report(context, options, { outcome: 'refused', reasons: refusals, files: [], patch: '' });
+    report(context, options, copies, { outcome: 'refused', reasons: refusals, files: [], patch: '' });
     return exitCode.findings;
   }
   const offers =
@@ -126,7 +127,7 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       ...offers.map(({ rule, message, fix }) => ({ code: rule, message: `${message} ${fix}` })),
     ],
   };
-  report(context, options, outcome);
+  report(context, options, copies, outcome);
   return outcome.reasons.some(({ code }) => code === 'conflict') ? exitCode.findings : exitCode.ok;
 }
 
@@ -168,16 +169,18 @@ function movedRecords({ workspace, config }: Pick<CommandContext, 'workspace' | 
   }));
 }
 
+/** Returns the folder of a service's copy of the runtime. */
+function findCopy(workspace: Workspace, service: ServiceConfig): string | null {
+  const other = findOtherRuntime(workspace, service);
+  return other?.kind === 'copy' ? other.folder : null;
+}
+
 function chooseServices({ workspace, config }: CommandContext, name: string | undefined): readonly Recorded[] {
   const all = resolveServices(workspace, config);
   const named = name === undefined ? null : serviceNamed(workspace, all, name);
-  const findCopy = (service: ServiceConfig): string | null => {
-    const other = findOtherRuntime(workspace, service);
-    return other?.kind === 'copy' ? other.folder : null;
-  };
   // The update deletes a copy, so all services that share it move together.
-  const copy = named === null ? null : findCopy(named);
-  const sharers = all.filter((each) => each !== named && copy !== null && findCopy(each) === copy);
+  const copy = named === null ? null : findCopy(workspace, named);
+  const sharers = all.filter((each) => each !== named && copy !== null && findCopy(workspace, each) === copy);
   const found = (named === null ? all : [named, ...sharers]).flatMap((service) => {
     const generated = readGenerated(workspace, service);
     return generated === null ? [] : [{ service, generated }];
@@ -198,13 +201,16 @@ function toRuntimeFolder(file: string, copies: readonly string[]): string {
   return folder === undefined ? file : `${folder}/`;
 }
 
-function report({ out, workspace, config }: CommandContext, { format }: UpdateOptions, outcome: ChangeOutcome): void {
+function report(
+  { out }: CommandContext,
+  { format }: UpdateOptions,
+  copies: readonly string[],
+  outcome: ChangeOutcome,
+): void {
   if (format === 'json') {
     out.print(JSON.stringify(outcome, null, 2));
     return;
   }
-  const others = resolveServices(workspace, config).map((service) => findOtherRuntime(workspace, service));
-  const copies = others.flatMap((other) => (other?.kind === 'copy' ? other.folder : []));
   if (outcome.outcome === 'nothing-to-do') out.print('The generated code is up to date.');
   else if (outcome.outcome === 'dry-run') out.print(outcome.patch.replace(/\n$/, ''));
   else

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { Queue } from 'bullmq';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { editFile, readText } from '../../files.js';
-import { commitAll, git, npm, run, userEnvironment } from '../../pack/install.js';
+import { commitAll, git, npm, run } from '../../pack/install.js';
 import { temporaryProject } from '../../project.js';
 import { query } from '../../query.js';
 import { freshDatabase, service } from '../../services/service.js';
@@ -13,7 +13,13 @@ import { buildRelease, current } from './released.js';
 
 const [database, redis] = await Promise.all([freshDatabase(), service('redis')]);
 const released = await buildRelease();
-const env = { ...userEnvironment, DATABASE_URL: database.url, REDIS_URL: redis.url, OUTBOX_RECOVERY_GRACE_MS: '100' };
+/** Without the variables of the test runner, under which recovery does not start. */
+const env = {
+  DATABASE_URL: database.url,
+  REDIS_URL: redis.url,
+  OUTBOX_RECOVERY_GRACE_MS: '100',
+  OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z',
+};
 const dependencies = { bullmq: '^5', pg: '^8' };
 const QUEUE = 'upgraded';
 
@@ -93,7 +99,7 @@ const listDelivered = () => withQueue(async (queue) => (await queue.getWaiting()
 async function expectDelivery(cwd, args, ids) {
   const child = spawn(process.execPath, args, { cwd, env, stdio: 'inherit' });
   onTestFinished(() => void child.kill('SIGKILL'));
-  await expect.poll(listDelivered, { timeout: 90_000, interval: 250 }).toEqual(ids);
+  await expect.poll(listDelivered, { timeout: 60_000, interval: 250 }).toEqual(ids);
   await expect.poll(() => query(database.url, "SELECT id FROM outbox WHERE status <> 'sent'")).toEqual([]);
   child.kill('SIGKILL');
 }
@@ -114,7 +120,11 @@ async function update(root) {
   ).toBeLessThan(45);
 }
 
-const protect = ['migration outbox --write', 'rewrite placeOrder --to dual-publish --write', 'check --update-baseline'];
+const protect = (form = '') => [
+  'migration outbox --write',
+  `rewrite placeOrder --to dual-publish --write${form}`,
+  'check --update-baseline',
+];
 
 describe.skipIf(!database.available || !redis.available)(
   'after the update, a project of 0.12.0 recovers its events',
@@ -125,13 +135,13 @@ describe.skipIf(!database.available || !redis.available)(
     });
 
     it.each([
-      ['a copy', 'init', './outbox/runtime'],
-      ['a copy and a scope', 'init --form captured', './outbox/runtime'],
-      ['the package', 'init --runtime package', '@outboxify/runtime'],
-    ])('with %s', async (_, init, runtime) => {
+      ['a copy', 'init', './outbox/runtime', ''],
+      ['a copy and a scope', 'init', './outbox/runtime', ' --form captured'],
+      ['the package', 'init --runtime package', '@outboxify/runtime', ''],
+    ])('with %s', async (_, init, runtime, form) => {
       const root = createService();
       const original = readText(root, 'src/index.ts');
-      await runAll(released, root, init, ...protect);
+      await runAll(released, root, init, ...protect(form));
       const imports = `import './outbox';\nexport { setPayloadCipher } from '${runtime}/payload-cipher';\n`;
       writeFileSync(path.join(root, 'src/cipher.ts'), imports);
       await build(root);
@@ -181,7 +191,7 @@ describe.skipIf(!database.available || !redis.available)(
 
     it('as a library that is published', async () => {
       const root = createService({ main: 'dist/index.js', files: ['dist'] });
-      await runAll(released, root, 'init', ...protect);
+      await runAll(released, root, 'init', ...protect());
       await build(root);
       await migrate(root);
       await crash(root, './dist', 1);
