@@ -57,7 +57,7 @@ export function describeOtherRuntime(
     case 'flat':
       return {
         message: `'${outbox}' has the runtime among your own files, and cannot be updated.`,
-        fix: `Move that folder out of the project, and run '${invocation} migration outbox --write', and the same for an inbox. Then take your routes over, and import from '${outbox}/index'.`,
+        fix: `Move its files out of the project, but leave an 'EventIdStamp.php', which queued messages need. Run '${invocation} migration outbox --write', and the same for an inbox. Then take your routes over, and adapt your imports.`,
       };
   }
 }

@@ -115,7 +115,7 @@ const remedies: Readonly<Record<MissingId['cause'], string>> = {
   'not-updated':
     "The generated code gives an id only to messages that a rewritten handler stores. Run 'outboxify update --write' to give every message one.",
   'skipped-transport':
-    "Its transport is in 'outboxify.skipped_transports', or without the bundle in the constant 'SKIPPED_TRANSPORTS'. Remove it there. If your EventIdStamp implements only 'StampInterface', every consumer needs that class first.",
+    "Its transport is in 'outboxify.skipped_transports'. Remove it there. If your EventIdStamp implements only 'StampInterface', every consumer needs that class first.",
 };
 
 export function describeMissingId({ subscriber, destination, file, line, cause }: MissingId): string {

@@ -1,6 +1,6 @@
 /**
  * Lets a rewrite under jscodeshift add to outboxify's generated code in the service. jscodeshift writes only the file
- * that it was given, but a rewrite may need a route, or a function that the service's copy of the runtime lacks.
+ * that it was given, but a rewrite may need a route, or a function that the service's entry does not export yet.
  */
 import path from 'node:path';
 import { findEntry } from '../workspace/entry.js';

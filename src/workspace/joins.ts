@@ -7,6 +7,7 @@ import { isInFolder, isOfTests } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 import { libraryOutboxes } from './library-outboxes.js';
 import { assumeSharedPool, sharedPoolOf } from './shared-pools.js';
+import { isSettingsFile } from './layout.js';
 
 type Service = Pick<ServiceConfig, 'root' | 'outbox'>;
 
@@ -119,9 +120,13 @@ export const findUnjoinedRouter = oncePerPair((workspace: Workspace, service: Se
 });
 
 /** Mongoose is joined at its driver, so `Model.collection` takes part too. A client of the project's own would not. */
-export const hasOnlyMongooseClient = oncePerPair((workspace: Workspace, { orm }: ServiceConfig): boolean => {
+export const hasOnlyMongooseClient = oncePerPair((workspace: Workspace, { orm, outbox }: ServiceConfig): boolean => {
+  const isOurs = (file: string): boolean => isInFolder(file, outbox) || isSettingsFile(file);
   const makesClient = (file: string): boolean =>
-    /\.[cm]?[jt]sx?$/.test(file) && !isOfTests(file) && MONGODB_CLIENT.test(workspace.read(file) ?? '');
+    /\.[cm]?[jt]sx?$/.test(file) &&
+    !isOfTests(file) &&
+    !isOurs(file) &&
+    MONGODB_CLIENT.test(workspace.read(file) ?? '');
   return orm === 'mongoose' && !workspace.files().some(makesClient);
 });
 

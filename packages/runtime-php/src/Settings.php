@@ -5,8 +5,7 @@ declare(strict_types=1);
 namespace Outboxify\Bundle;
 
 /**
- * The values of DependencyInjection\Configuration. They are static because the same classes also run as a copy in an
- * application, where outboxify replaces each of these calls by a constant. So a process has one set of values.
+ * The values of DependencyInjection\Configuration. They are static, so a process has one set of values.
  *
  * @internal
  */

@@ -128,7 +128,9 @@ function foreignFiles({ workspace, service }: MigrationRequest, { code }: Migrat
     .filter(({ file, content }) => {
       const present = workspace.read(file);
       const isRecorded = recorded?.has(path.posix.relative(service.outbox, file)) === true;
-      return present !== null && !isRecorded && !isSameCode(file, present, content);
+      // Queued messages name this class, so a folder that is generated again keeps it.
+      const isKept = file.endsWith('/EventIdStamp.php') && present?.includes('function getEventId(') === true;
+      return present !== null && !isRecorded && !isKept && !isSameCode(file, present, content);
     })
     .map(({ file }) => ({
       code: 'file-exists',

@@ -20,8 +20,8 @@ async function crash(app, room) {
 
 describe.skipIf(!php.available || !rabbitmq.available || !database.available)('a Symfony application of 0.12.0', () => {
   it.each([
-    ['a copy', 'init --runtime copy'],
-    ['the bundle', 'init --runtime package'],
+    ['a copy', 'init --database postgresql --runtime copy'],
+    ['the bundle', 'init --database postgresql --runtime package'],
   ])('with %s recovers its messages after the update', async (name, init) => {
     await query(database.url, 'DROP SCHEMA public CASCADE; CREATE SCHEMA public');
     const app = new SymfonyApp(copyApplication('hotel'), php.url, {

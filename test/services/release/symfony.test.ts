@@ -88,6 +88,9 @@ describe.skipIf(!php.available || !hasRabbitmq || !database.available)("today's 
   beforeAll(async () => {
     rabbitmq = await ownBroker();
     const project = copyApplication('hotel');
+    // An application that generates its folder again keeps the stamp that its queued messages carry.
+    const stamp = 'src/Outbox/EventIdStamp.php';
+    cpSync(path.join(getStored('0.2.0', 'hotel').folder, 'project', stamp), path.join(project, stamp));
     for (const command of [
       'init',
       'migration outbox --write',
@@ -99,9 +102,6 @@ describe.skipIf(!php.available || !hasRabbitmq || !database.available)("today's 
       'check --update-baseline',
     ])
       await runOk(project, command.split(' '));
-    // An application keeps its stamp, which its queued messages carry.
-    const stamp = 'src/Outbox/EventIdStamp.php';
-    cpSync(path.join(getStored('0.12.0', 'hotel').folder, 'project', stamp), path.join(project, stamp));
     recovering = openApp(project);
     const withRelay = copyOfProject(project);
     await runOk(withRelay, ['relay', '--write']);

@@ -15,7 +15,6 @@ final class Index
      * @param 'valid'|'invalid'|'being dropped'|'invisible'|'ignored'                          $state
      */
     public function __construct(
-        // Symfony 5.4 ignores #[Exclude], and wires a copy's classes as services, so each argument needs a default.
         public string $name = '',
         public array $keys = [],
         public string $method = 'btree',

@@ -27,9 +27,8 @@ export function listSitesInScope(stack: Error): string[] {
 let ownFolder = '';
 
 function isInApplication({ site }: Origin): boolean {
-  // In a bundle, the runtime has no folder of its own. In the flat layout, this file is `scope-trace-text`.
-  ownFolder ||=
-    /^(.*[/\\])(?:prove[/\\]|scope-)trace-text\./.exec(readStack(captureStack())[0]?.site ?? '')?.[1] ?? '\0';
+  // In a bundle, the runtime has no folder of its own.
+  ownFolder ||= /^(.*[/\\])prove[/\\]trace-text\./.exec(readStack(captureStack())[0]?.site ?? '')?.[1] ?? '\0';
   // Prisma's client can be generated into the project.
   if (/[/\\]runtime[/\\](?:client|library)\.m?js:/.test(site)) return false;
   // Node 12 and 14 name their own modules like `net.js`.

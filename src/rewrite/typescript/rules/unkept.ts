@@ -32,7 +32,7 @@ export function unkeptNotes({ project }: Code, findings: readonly Finding[]): re
   });
 }
 
-/** A copy of the runtime names these parts in its comments. */
+/** A part that only a comment names is not in use. */
 function withoutComments(text: string): string {
   return text.replaceAll(/^\s*(?:\/\/|\/?\*).*$/gm, '');
 }

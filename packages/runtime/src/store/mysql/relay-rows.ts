@@ -18,14 +18,13 @@ import type { Database, Transaction } from '../shared/database.js';
 import { notConfirmed } from '../shared/row-notes.js';
 import type { RunStatement, SentMark } from '../shared/row-store.js';
 import { ifTraced, SqlNames } from '../shared/sql-names.js';
-import { hasDelivery } from '../shared/table-shape.js';
 import { deleteOldRecords } from './old-records.js';
 import * as store from './row-store.js';
 import { lockRows } from './skip-locked.js';
 
 const names = new SqlNames('`');
 
-const delivery = hasDelivery ? ', CAST(CAST(delivery AS CHAR CHARACTER SET utf8mb4) AS BINARY) AS storedDelivery' : '';
+const delivery = ', CAST(CAST(delivery AS CHAR CHARACTER SET utf8mb4) AS BINARY) AS storedDelivery';
 
 /** An example of the database's URL, for error messages. */
 export const exampleUrl = 'mysql://user:password@host:3306/database';
@@ -206,7 +205,7 @@ export async function leaseRows(
 
 /** Returns how many rows were marked. A row whose lease has passed to another relay is not. */
 export function markRowsSent(transaction: Transaction, rowIds: readonly string[], mark: SentMark): Promise<number> {
-  return store.markSent(on(transaction), rowIds, { ...mark, hasDelivery });
+  return store.markSent(on(transaction), rowIds, mark);
 }
 
 /** Reads the payloads that a claim has left out. */

@@ -18,13 +18,12 @@ import type { Database, Transaction } from '../shared/database.js';
 import { notConfirmed } from '../shared/row-notes.js';
 import type { RunStatement, SentMark } from '../shared/row-store.js';
 import { ifTraced, SqlNames } from '../shared/sql-names.js';
-import { hasDelivery } from '../shared/table-shape.js';
 import { deleteOldRecords } from './old-records.js';
 import * as store from './row-store.js';
 
 const names = new SqlNames('"');
 
-const delivery = hasDelivery ? ', delivery::text AS "storedDelivery"' : '';
+const delivery = ', delivery::text AS "storedDelivery"';
 
 /** An example of the database's URL, for error messages. */
 export const exampleUrl = 'postgres://user:password@host:5432/database';
@@ -207,7 +206,7 @@ export async function leaseRows(
 
 /** Returns how many rows were marked. A row whose lease has passed to another relay is not. */
 export function markRowsSent(transaction: Transaction, rowIds: readonly string[], mark: SentMark): Promise<number> {
-  return store.markSent(on(transaction), rowIds, { ...mark, hasDelivery });
+  return store.markSent(on(transaction), rowIds, mark);
 }
 
 /** Reads the payloads that a claim has left out. */
