@@ -57,7 +57,7 @@ export function describeOtherRuntime(
     case 'flat':
       return {
         message: `'${outbox}' has the runtime among your own files, and cannot be updated.`,
-        fix: `Move its files out of the project, but leave an 'EventIdStamp.php', which queued messages need. Run '${invocation} migration outbox --write', and the same for an inbox. Then take your routes over, and adapt your imports.`,
+        fix: `Delete its files, except the entities, the routes and an 'EventIdStamp.php', which queued messages need. On Symfony, also delete 'config/packages/outbox.yaml'. Then run '${invocation} migration outbox --write', and the same for an inbox.`,
       };
   }
 }

@@ -67,7 +67,7 @@ export const refusalReasons = {
   'catch-in-span':
     'A `catch` or `finally` goes on after a failure, and one transaction would change which writes and events survive it.',
   'shared-transaction':
-    'In one transaction the statements could deadlock, share a time or read stale rows. The captured form asks about that, or prevents it.',
+    'In one transaction the statements could deadlock, share a time or read stale rows. A scope asks about that, or prevents it.',
   'lock-in-span':
     'A lock is released between a write and the commit, so the next request would get the lock and not see the write.',
   'write-not-awaited': 'A write is not awaited, so it may run after the transaction is over.',

@@ -77,7 +77,7 @@ function findObstacles(workspace: Workspace, service: ServiceConfig): Reason[] {
   const hasScope = ['withOutbox', 'outboxEvent'].some((name) => isExported(workspace, service, name));
   if (isExported(workspace, service, 'store') && !hasScope)
     messages.push(
-      `The outbox of '${service.name}' has no column 'delivery', which the runtime needs. Move '${service.outbox}' away, run 'outboxify migration outbox --upgrade --manual --write', and take your routes over.`,
+      `The outbox of '${service.name}' has no column 'delivery', which the runtime needs. Delete the files in '${service.outbox}', except the entities and the routes. Then run 'outboxify migration outbox --upgrade --manual --write'.`,
     );
   return messages.map(notMovable);
 }

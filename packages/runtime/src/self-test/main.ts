@@ -1,4 +1,4 @@
-// Tests the guarantees on a database that has the service's migrations. The README one folder up says how to run it.
+// Tests the guarantees on a database that has the service's migrations. The package's README says how to run it.
 import { randomBytes } from 'crypto';
 import { describeError } from '../common/error-text.js';
 import { find } from '../common/optional-imports.js';

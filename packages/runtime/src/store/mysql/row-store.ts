@@ -38,13 +38,13 @@ const onlyCommitNote = `CONCAT('{"commitNote":', JSON_EXTRACT(delivery, '$.commi
 export async function markSent(
   run: RunStatement,
   ids: readonly string[],
-  { note, clears = false, hasDelivery = true, lease = null }: SentMark,
+  { note, clears = false, lease = null }: SentMark,
 ): Promise<number> {
   if (ids.length === 0) return 0;
   const changes = [
     `last_error = ${note === sentNote ? `IF(last_error <=> '${unconfirmable}', last_error, ?)` : '?'}`,
     ...(clears ? ["payload = '{}'"] : []),
-    ...(clears && hasDelivery ? [`delivery = ${onlyCommitNote}`] : []),
+    ...(clears ? [`delivery = ${onlyCommitNote}`] : []),
     ...(lease === null ? [] : ['attempts = GREATEST(attempts - 1, 0)']),
   ];
   const mark = `UPDATE ${byKey()} SET status = 'sent', sent_at = UTC_TIMESTAMP(6), ${changes.join(', ')}

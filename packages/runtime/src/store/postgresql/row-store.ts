@@ -16,14 +16,14 @@ const onlyCommitNote = `nullif(jsonb_build_object('commitNote', delivery::jsonb 
 export async function markSent(
   run: RunStatement,
   rowIds: readonly string[],
-  { note, clears = false, hasDelivery = true, lease = null }: SentMark,
+  { note, clears = false, lease = null }: SentMark,
 ): Promise<number> {
   if (rowIds.length === 0) return 0;
   const kept = `CASE WHEN last_error = '${unconfirmable}' THEN last_error ELSE $2::text END`;
   const changes = [
     `last_error = ${note === sentNote ? kept : '$2::text'}`,
     ...(clears ? ["payload = '{}'"] : []),
-    ...(clears && hasDelivery ? [`delivery = ${onlyCommitNote}`] : []),
+    ...(clears ? [`delivery = ${onlyCommitNote}`] : []),
     ...(lease === null ? [] : ['attempts = greatest(attempts - 1, 0)']),
   ];
   const mark = `UPDATE ${names.outbox} SET status = 'sent', sent_at = clock_timestamp(), ${changes.join(', ')}

@@ -10,8 +10,6 @@ export interface SentMark {
   readonly note: string | null;
   /** Whether the message is removed: `payload` becomes `{}`, and `delivery` keeps only its commit note. */
   readonly clears?: boolean;
-  /** False for a table without that column. */
-  readonly hasDelivery?: boolean;
   /** The relay's lease. Only rows that still have it are marked, and the attempt that it has counted is taken back. */
   readonly lease?: string | null;
 }
