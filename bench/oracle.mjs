@@ -2,8 +2,8 @@
 //   npm run build && node bench/oracle.mjs [--orms typeorm,knex] [--count 420] [--seed 1] [--workers 2] [--by tool|hand] [--subscribers] [--concurrent] [--enlist] [--close] [--plain] [--defaults] [--surroundings] [--shrink 2] [--out <folder>]
 // `--count` is per ORM. The pool is joined, unless `--enlist` has each query enlisted. Each difference is written to a file in `--out`. Exits with 1 if there is one.
 // `--shrink` is how many differences of each batch are shrunk.
-// `--close` asks for one transaction instead of a default scope. `--surroundings` generates the shapes of test/oracle/surroundings.ts.
-// Default scopes also get the hazards of test/oracle/hazards.ts. In the default campaign, every tenth seed has concurrent requests.
+// `--close` asks for one transaction instead of a scope of one write. `--surroundings` generates the shapes of test/oracle/surroundings.ts.
+// Scopes of one write also get the hazards of test/oracle/hazards.ts. In the default campaign, every tenth seed has concurrent requests.
 // On Sequelize, Mongoose and Objection, every fourth seed of that campaign has the hooks of test/oracle/hooks.ts.
 // The tool plans every seed a second time with everything renamed. See test/oracle/renaming.
 // `--plain` leaves out the shapes of test/oracle/shapes.ts, and gives each question its first choice.

@@ -128,7 +128,7 @@ async function measure({ name, url, hasMemoryRun }) {
       runtime.capture(bus, { send: () => undefined }).send();
     });
   const quietBus = { ...bus, read: (call, newId) => ({ ...bus.read(call, newId), result: Promise.resolve() }) };
-  const quietScope = () =>
+  const oneWriteScope = () =>
     runtime.withOutbox({ stage: 'dual-publish', events, quiet: true, recover: true }, async () => {
       await write(db);
       await runtime.capture(quietBus, { send: () => Promise.resolve() }).send();
@@ -150,7 +150,7 @@ async function measure({ name, url, hasMemoryRun }) {
     byHand,
     scopeAt('outbox-only'),
     scopeAt('dual-publish'),
-    quietScope,
+    oneWriteScope,
   ]);
   const heapsMb = [];
   // Every other scope is quiet.
@@ -158,7 +158,7 @@ async function measure({ name, url, hasMemoryRun }) {
     let left = Number(values.scopes) / 10;
     await Promise.all(
       Array.from({ length: 8 }, async () => {
-        while ((left -= 1) >= 0) await (left % 2 === 0 ? quietScope : scopeAt('dual-publish'))();
+        while ((left -= 1) >= 0) await (left % 2 === 0 ? oneWriteScope : scopeAt('dual-publish'))();
       }),
     );
     await runtime.flushSendNotes();
@@ -167,7 +167,7 @@ async function measure({ name, url, hasMemoryRun }) {
   }
   await database.reset();
   await addRows(database, Number(values.pending));
-  const [, quietBesidePending] = await compare([byHand, quietScope]);
+  const [, quietBesidePending] = await compare([byHand, oneWriteScope]);
   await database.query("UPDATE outbox SET status = 'sent', sent_at = '2001-01-01', occurred_at = '2001-01-01' WHERE message_type = 'other'");
   const purgeStart = performance.now();
   // It purges by the same loop, with the same pauses, as recovery does in the background.

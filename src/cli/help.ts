@@ -207,7 +207,10 @@ export function flagGroups(
     command.options.filter((option) => names.split(' ').includes(option.name()));
   const groups = { git: named(gitFlags), common: named(commonFlags), advanced: named(advancedFlags[command.name()]) };
   const placed = [...Object.values(groups).flat(), ...named('format')];
-  return { ...groups, usual: [...command.options.filter((option) => !option.hidden && !placed.includes(option)), ...named('format')] };
+  return {
+    ...groups,
+    usual: [...command.options.filter((option) => !option.hidden && !placed.includes(option)), ...named('format')],
+  };
 }
 
 export function describeFlag({ description, argChoices }: Option): string {

@@ -142,7 +142,7 @@ export interface Finding {
   readonly stage: Stage;
   /** Missing if its scope commits all or nothing, and without a scope. */
   readonly partialCommits?: readonly PartialCommit[];
-  /** Set if a default scope or an `outboxEvent` stores its message. With a gap, it is still a finding at outbox-only. */
+  /** Set if a scope of one write or an `outboxEvent` stores its message. With a gap, it is still a finding at outbox-only. */
   readonly protection?: Protection;
   /** On Node: what that scope's options state, which may be more than `protection`. Internal. */
   readonly statedProtection?: Protection;
@@ -209,7 +209,7 @@ export interface SafePublish extends Place, JobNames {
   /** As of a finding, at outbox-only. */
   readonly partialCommits?: readonly PartialCommit[];
   readonly protection?: Protection;
-  /** At outbox-only on Node: the dual write that a default scope has made safe. Internal. */
+  /** At outbox-only on Node: the dual write that a scope of one write has made safe. Internal. */
   readonly finding?: Finding;
   /** The function around it. Internal. */
   readonly handler: Handler | null;

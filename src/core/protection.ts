@@ -19,7 +19,7 @@ export const SEVERAL_WRITES: Readonly<Partial<Record<string, RegExp>>> = {
   mongoose: /\.create\(\s*\[/,
 };
 
-/** Returns the protection of a default scope as the fields of a finding. The scope holds one write, whatever it states. */
+/** Returns the protection of a scope of one write as the fields of a finding. The scope holds one write, whatever it states. */
 export function withSeparateWrites(
   stated: Protection | undefined,
   hasSeparateWrites: boolean,

@@ -1,6 +1,6 @@
 // The names of the runtime's functions that open a scope. A decorator has its function's name with a capital letter.
 
-/** These take a route or a list, then optional options, then the work. They open a default scope, at this stage. */
+/** These take a route or a list, then optional options, then the work. They open a scope of one write, at this stage. */
 const STAGES: ReadonlyMap<string, 'dual-publish' | 'outbox-only'> = new Map([
   ['dualPublish', 'dual-publish'],
   ['DualPublish', 'dual-publish'],

@@ -36,7 +36,7 @@ export const SEND_EMAIL_MESSAGE = 'Symfony\\Component\\Mailer\\Messenger\\SendEm
 /** A message of this interface brings its own stamps, which may name its transport. */
 export const DEFAULT_STAMPS_PROVIDER = 'Symfony\\Component\\Messenger\\Message\\DefaultStampsProviderInterface';
 
-/** Whether this method of the generated outbox returns a default scope. Earlier releases wrote `quiet`. */
-export function opensDefaultScope(method: string | null): boolean {
+/** Whether this method of the generated outbox returns a scope of one write. Earlier releases wrote `quiet`. */
+export function opensOneWriteScope(method: string | null): boolean {
   return method === 'scope' || method === 'quiet';
 }

@@ -48,7 +48,7 @@ export interface HandlerState {
   readonly findings: readonly Finding[];
   /** How its scopes can commit a write without its event. */
   readonly partialCommits: readonly PartialCommit[];
-  /** The weakest of its default scopes. */
+  /** The weakest of its scopes of one write. */
   readonly protection: Protection | undefined;
   /** How it is named on the command line. */
   readonly subject: string;

@@ -181,7 +181,7 @@ function problem(
   };
 }
 
-/** The faults of hand-made outboxes and of default scopes, as a baseline keeps them: by rule and file, since lines move. */
+/** The faults of hand-made outboxes and of scopes of one write, as a baseline keeps them: by rule and file, since lines move. */
 export function toAccepted(faults: readonly Problem[]): readonly AcceptedFaults[] {
   const counts = new Map<string, AcceptedFaults>();
   for (const { rule, file } of faults)

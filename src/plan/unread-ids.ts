@@ -1,4 +1,4 @@
-/** Messages of default scopes whose id is beside the body, where the inbox of a subscriber does not read it. */
+/** Messages of scopes of one write whose id is beside the body, where the inbox of a subscriber does not read it. */
 import type { Config } from '../core/config.js';
 import { isForOutbox, usesInbox, type Subscriber } from '../core/finding.js';
 import type { Place } from '../core/place.js';

@@ -33,7 +33,7 @@ export interface Surroundings {
   readonly cite: Cite;
   /** Message types that the relay has no route for. */
   readonly unrouted: readonly string[];
-  /** What the handler's scope states, if that is a default scope. */
+  /** What the handler's scope states, if that is a scope of one write. */
   readonly protection?: Protection | undefined;
   /** The handler has an `outboxEvent` in place of a scope. */
   readonly hasEvent?: boolean;
@@ -131,7 +131,7 @@ function findLoss({ on, crash }: Calls, { cite, unrouted, protection }: Surround
   const apart = on.flatMap((call) => findStoredApart(call, cite, protection));
   const [first, ...details] = new Set([...unstored, ...undeliverable, ...apart]);
   if (first === undefined) return null;
-  // A default scope sends a message that it cannot store.
+  // A scope of one write sends a message that it cannot store.
   if (protection !== undefined && messagesOf(on).every(({ isStored, isLate }) => !isStored && isLate !== true))
     details.push(nothingStored);
   const lost = unstored.length + undeliverable.length + apart.length;

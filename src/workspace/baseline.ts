@@ -15,7 +15,7 @@ export interface BaselineEntry {
   readonly gap?: true;
 }
 
-/** How many faults of one rule were accepted in one file: of a hand-written outbox or inbox, or of a default scope. */
+/** How many faults of one rule were accepted in one file: of a hand-written outbox or inbox, or of a scope of one write. */
 export interface AcceptedFaults {
   readonly rule: string;
   readonly file: string;

@@ -13,9 +13,9 @@ use Outboxify\Bundle\Messenger\Transports;
 use Outboxify\Bundle\Routing\Whitelist;
 use Outboxify\Bundle\Scope\LegacySends;
 use Outboxify\Bundle\Scope\ProtectionCheck;
-use Outboxify\Bundle\Scope\QuietPublish;
-use Outboxify\Bundle\Scope\QuietScope;
-use Outboxify\Bundle\Scope\QuietScopes;
+use Outboxify\Bundle\Scope\OneWritePublish;
+use Outboxify\Bundle\Scope\OneWriteScope;
+use Outboxify\Bundle\Scope\OneWriteScopes;
 use Outboxify\Bundle\Scope\RecoverableSends;
 use Outboxify\Bundle\Scope\Scope;
 use Outboxify\Bundle\Scope\Scopes;
@@ -50,7 +50,7 @@ class Outbox implements OutboxInterface
         private ?WrittenEntities $written = null,
         private ?ScopeSwitch $switch = null,
         private ?RowCheck $rowCheck = null,
-        private ?QuietScopes $quietScopes = null,
+        private ?OneWriteScopes $oneWriteScopes = null,
         private ?RecoverableSends $recoverableSends = null,
         private ?Servers $servers = null,
         private ?ProtectionCheck $protectionCheck = null,
@@ -121,7 +121,7 @@ class Outbox implements OutboxInterface
         bool $hold = true,
         ?string $flush = null,
         array $beforeFlush = [],
-    ): QuietScope {
+    ): OneWriteScope {
         if (!\in_array($flush, [null, 'next', 'last'], true)) {
             throw new \InvalidArgumentException("The scope's option 'flush' is '$flush'. Use 'next' or 'last'.");
         }
@@ -146,10 +146,10 @@ class Outbox implements OutboxInterface
         bool $hold = true,
         string $protection = 'all-writes',
         bool $recover = false,
-    ): QuietScope {
-        $run = function (QuietScope $quiet, array $messageClasses, bool $alsoSends, callable $work): mixed {
+    ): OneWriteScope {
+        $run = function (OneWriteScope $quiet, array $messageClasses, bool $alsoSends, callable $work): mixed {
             $scope = $this->createScope($messageClasses, $alsoSends, false);
-            $this->makeQuiet($scope, $quiet);
+            $this->makeOneWrite($scope, $quiet);
             $scope->joinsDeferred = [] === $messageClasses;
             $scope->storeApart =
                 null === $this->protectionCheck ? null : \Closure::fromCallable([$this->protectionCheck, 'storeApart']);
@@ -159,7 +159,7 @@ class Outbox implements OutboxInterface
 
         $isProtected = 'gap' !== $protection;
 
-        return QuietScope::create(
+        return OneWriteScope::create(
             $run,
             $together,
             $afterFlush,
@@ -197,7 +197,7 @@ class Outbox implements OutboxInterface
         $tracer = $this->scopes->tracer;
         $traced = array_map(static fn(object $message) => $tracer->addMessage($message, "$port::$method"), $messages);
         if ($this->isOff) {
-            $this->commitQuietScope();
+            $this->commitOneWriteScope();
             $tracer->send($traced, static fn() => $service->$method(...array_values($messages)));
 
             return;
@@ -220,7 +220,7 @@ class Outbox implements OutboxInterface
     {
         $traced = [$this->scopes->tracer->addMessage($arguments, $route, Settings::clientCallClass())];
         if (null === $this->scopes->findListing(Settings::clientCallClass())) {
-            $this->commitQuietScope();
+            $this->commitOneWriteScope();
             $this->scopes->tracer->send(
                 $traced,
                 static fn() => Settings::clientCallClass()::invoke($client, $method, $arguments),
@@ -257,7 +257,7 @@ class Outbox implements OutboxInterface
 
     public function commitSoFar(): void
     {
-        $this->commitQuietScope();
+        $this->commitOneWriteScope();
         if (!$this->isOff) {
             $this->scopes->commitSoFar();
         }
@@ -270,7 +270,7 @@ class Outbox implements OutboxInterface
     public function afterCommit(callable $call): void
     {
         $run = fn() => $this->scopes->tracer->untraced($call);
-        $this->commitQuietScope();
+        $this->commitOneWriteScope();
         if ($this->isOff) {
             $run();
         } else {
@@ -293,26 +293,26 @@ class Outbox implements OutboxInterface
         $message = $envelope->getMessage();
         $classes = [$message::class, ...array_values(class_parents($message) + class_implements($message))];
         $scope = $this->toScope([], $alsoSends, false);
-        $this->makeQuiet($scope, $this->scope());
+        $this->makeOneWrite($scope, $this->scope());
 
         return $this->storedMessages->store($envelope, $scope, true === $this->switch?->isOff($classes));
     }
 
     /** Gives a scope what the one outcome of a failed send needs. */
-    private function makeQuiet(Scope $scope, QuietScope $quiet): void
+    private function makeOneWrite(Scope $scope, OneWriteScope $quiet): void
     {
         $scope->quiet = $quiet;
         $scope->delete = fn(array $ids): bool => $this->withdraw($ids);
         $scope->sendOrLeave =
             null === $this->recoverableSends
                 ? null
-                : fn(QuietPublish $publish, array $messages) => $this->recoverableSends->send($publish, $messages);
+                : fn(OneWritePublish $publish, array $messages) => $this->recoverableSends->send($publish, $messages);
     }
 
-    private function commitQuietScope(): void
+    private function commitOneWriteScope(): void
     {
-        if (null !== $this->quietScopes?->current()) {
-            $this->quietScopes->commitAndSend(reason: 'outside-call');
+        if (null !== $this->oneWriteScopes?->current()) {
+            $this->oneWriteScopes->commitAndSend(reason: 'outside-call');
         }
     }
 
@@ -327,7 +327,7 @@ class Outbox implements OutboxInterface
         \Closure $send,
         array $traced,
     ): void {
-        $current = $this->quietScopes?->current();
+        $current = $this->oneWriteScopes?->current();
         if (null === $current) {
             $this->scopes->capturePortCall($port, $messages, $store, $send, $traced);
 
@@ -356,9 +356,9 @@ class Outbox implements OutboxInterface
             $call = static fn() => $tracer->send($traced, static fn() => $send($messages));
             null === $this->legacySends ? $call() : $this->legacySends->callPort($stamps, $call);
         };
-        $publish = QuietPublish::create($scope, $messages, $storeOne, $sendAll);
+        $publish = OneWritePublish::create($scope, $messages, $storeOne, $sendAll);
         $publish->destinations = [$port];
-        $this->quietScopes->publish($publish);
+        $this->oneWriteScopes->publish($publish);
     }
 
     /** @param string[] $ids */
@@ -378,7 +378,7 @@ class Outbox implements OutboxInterface
                 $this->isOff,
                 fn(): mixed => match (true) {
                     $this->isOff => $this->scopes->runWithoutScope($work),
-                    null !== $scope->quiet => $this->quietScopes->run($scope, $work),
+                    null !== $scope->quiet => $this->oneWriteScopes->run($scope, $work),
                     $keep => $this->scopes->runAndKeep($scope, $work, $readCommitted),
                     default => $this->scopes->run($scope, $work, false, $readCommitted),
                 },

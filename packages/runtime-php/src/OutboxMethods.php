@@ -12,8 +12,8 @@ use Symfony\Component\Messenger\Stamp\StampInterface;
  *
  * Outbox describes the methods below. They are not declared, so that an implementation without them loads.
  *
- * @method Scope\QuietScope scope(mixed ...$options)
- * @method Scope\QuietScope quiet(mixed ...$options)
+ * @method Scope\OneWriteScope scope(mixed ...$options)
+ * @method Scope\OneWriteScope quiet(mixed ...$options)
  * @method void afterCommit(callable $call)
  * @method Envelope storeForRelay(object $message, array $stamps = [], ?string $bus = null)
  */

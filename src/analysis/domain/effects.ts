@@ -161,7 +161,7 @@ export interface StoreEffect extends At {
   readonly transaction: TransactionRef;
   /** A scope stores it and also lets the publish go on. */
   readonly isAlsoSent?: boolean;
-  /** What the default scope that stores it states. */
+  /** What the scope of one write that stores it states. */
   readonly protection?: Protection | undefined;
   /**
    * In PHP: the runtime knows the instance again at a dispatch that follows. That sends it after the commit, leaves it to
@@ -180,7 +180,7 @@ export interface Capture {
   readonly classes: readonly string[] | 'all' | 'call';
   /** A deferred message for the same database joins its transaction. */
   readonly joinsDeferred?: boolean;
-  /** Set for a default scope, which may begin after the writes that its messages announce. */
+  /** Set for a scope of one write, which may begin after the writes that its messages announce. */
   readonly protection?: Protection | undefined;
 }
 

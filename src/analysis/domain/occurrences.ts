@@ -15,7 +15,7 @@ export interface Occurrence<E> {
   readonly during?: ReadonlySet<Transaction>;
   /** Entities whose rows the loops around it go over. */
   readonly rows?: readonly string[];
-  /** The default scope that stores a publish. It stands for the writes outside it too. */
+  /** The scope of one write that stores a publish. It stands for the writes outside it too. */
   readonly defaultScope?: Capture | undefined;
   /** Of a write outside a transaction: the write before it, unless a message was published between them. */
   readonly committedBefore?: Occurrence<WriteEffect> | undefined;

@@ -1,4 +1,4 @@
-// One call of an ORM can send several writes. Without a transaction, a default scope holds only the last of them.
+// One call of an ORM can send several writes. Without a transaction, a scope of one write holds only the last of them.
 import type { Write } from '../../core/finding.js';
 import { SEVERAL_WRITES } from '../../core/protection.js';
 import type { Workspace } from '../../workspace/workspace.js';

@@ -107,7 +107,7 @@ function toScope(event: OutboxEvent, finding: Finding, calls: ScopeCalls): Scope
   return { ...event, handsOverExit: false, protection: weakestOf([event.protection, actual]) };
 }
 
-/** With a joined pool, a default scope of the handler stores a message wherever its writes are. If it lists no events, a helper's scope does. */
+/** With a joined pool, a scope of one write of the handler stores a message wherever its writes are. If it lists no events, a helper's scope does. */
 function defaultScopeOf(
   { handler, publish }: Finding,
   calls: ScopeCalls,
@@ -129,7 +129,7 @@ function isDecoratorOf(scope: Span, method: Span): boolean {
   return scope.file === method.file && scope.end === method.end;
 }
 
-/** Returns what a default scope states, or less if the code shows that: a write may have moved out of it since. */
+/** Returns what a scope of one write states, or less if the code shows that: a write may have moved out of it since. */
 function protectionOf(
   { handler, publish, writes }: Finding,
   scope: ScopeCall,

@@ -48,7 +48,7 @@ export interface Captured {
   readonly end: Commit;
   readonly store: Omit<Occurrence<StoreEffect>, 'transaction'> | null;
   readonly isSent: boolean;
-  /** The default scope that stores it. */
+  /** The scope of one write that stores it. */
   readonly defaultScope?: Capture | undefined;
 }
 

@@ -1,4 +1,4 @@
-// A default scope holds one write, or one transaction of the code. It commits that before any further write.
+// A scope of one write holds one write, or one transaction of the code. It commits that before any further write.
 import type { Transaction, WriteEffect } from '../domain/effects.js';
 import type { Occurrence } from '../domain/occurrences.js';
 import type { State } from './path-state.js';
@@ -20,7 +20,7 @@ export function findCommittedBefore(
   return previous?.step === publish?.lastWrite ? undefined : previous;
 }
 
-/** In PHP, a default scope is itself a transaction of the walk. */
+/** In PHP, a scope of one write is itself a transaction of the walk. */
 function isInOwnTransaction(transaction: Transaction | null, { open }: State, context: Context): boolean {
   if (transaction === null) return false;
   if (context.isInTransaction === true) return true;

@@ -18,7 +18,7 @@ export interface Subject extends Target {
   /** It stores its event without a scope, so there is nothing to switch off. */
   readonly isExplicit: boolean;
   readonly hasEvent: boolean;
-  /** Set for a default scope or an outbox event. */
+  /** Set for a scope of one write or an outbox event. */
   readonly protection?: Protection | undefined;
 }
 

@@ -12,7 +12,7 @@ import { shortName } from '../../ir/php.js';
 import type { HandlerFindings } from '../engine/codemod.js';
 import { refuse } from '../engine/refusal.js';
 import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
-import { planDefaultScope } from './scope/scope.js';
+import { planOneWriteScope } from './scope/scope.js';
 import { dropAlsoSends } from './writing/edits/also-sends.js';
 import { isThroughPort } from './writing/capture/ports.js';
 import { blocked, readFunction } from './writing/capture/scope.js';
@@ -64,7 +64,7 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
         'transaction-shape',
         `${describe({ file, node: store })} cannot become 'storeForRelay'. Delete the dispatch of its message by hand, with 'alsoSends'.`,
       );
-    const planScope = canHoldCommits(context) ? planDefaultScope : planOneTransaction;
+    const planScope = canHoldCommits(context) ? planOneWriteScope : planOneTransaction;
     const result = planScope(plan, findings, 'storeOnly');
     return result.kind === 'edits' ? { ...result, followUps: [...followUps, ...plan.verdict.notes] } : result;
   }

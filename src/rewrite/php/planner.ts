@@ -1,6 +1,6 @@
 /**
  * Chooses the form and the kind of scope of a rewrite or an inbox in PHP.
- * The explicit form spells a transaction out in the handler. A default scope holds only the last write until its message
+ * The explicit form spells a transaction out in the handler. A scope of one write holds only the last write until its message
  * is stored. `planOneTransaction` holds all writes in one transaction.
  */
 import { isNotification, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
@@ -25,7 +25,7 @@ import { isPlainWork } from './inbox/plain-work.js';
 import { isAfterFlush } from './one-transaction/flush-listener.js';
 import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
 import { planOutboxOnly } from './outbox-only.js';
-import { planDefaultScope } from './scope/scope.js';
+import { planOneWriteScope } from './scope/scope.js';
 import { recordTransaction, withRecord } from './writing/capture/record.js';
 import { needsOnlyTransaction } from './rules/own-database.js';
 import { idOf, type Plan } from './rules/plan-state.js';
@@ -85,14 +85,14 @@ export function planFor(subject: Plan['subject'], context: CodemodContext): Plan
   return { code: new PhpCode(context), subject, verdict: new Verdict(context.answers) };
 }
 
-/** A handler gets the explicit form if that fits and is no worse, and else a default scope. Its owner can choose either. */
+/** A handler gets the explicit form if that fits and is no worse, and else a scope of one write. Its owner can choose either. */
 function chooseScope(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   const attempt = (codemod: string, plan: (state: Plan, all: HandlerFindings) => CodemodResult): Planned => ({
     codemod,
     result: guarded(() => {
       findings.forEach(guardNotification);
       if (to === 'dual-publish') findings.forEach(guardFinding);
-      if (to === 'dual-publish' && plan !== planDefaultScope) findings.forEach(guardOutsideFlush);
+      if (to === 'dual-publish' && plan !== planOneWriteScope) findings.forEach(guardOutsideFlush);
       return plan(planFor(findings[0].handler, context), findings);
     }),
   });
@@ -116,7 +116,7 @@ function chooseScope(findings: HandlerFindings, to: RewriteStage, context: Codem
   if (wantsOneTransaction(findings[0].handler, context)) return attempt(SCOPE_CODEMOD, planWithGapAnswer);
   const planScope = (): Planned => {
     if (!canHoldCommits(context)) return attempt(SCOPE_CODEMOD, planWithGapAnswer);
-    const scope = attempt(SCOPE_CODEMOD, planDefaultScope);
+    const scope = attempt(SCOPE_CODEMOD, planOneWriteScope);
     return needsNoOutbox && !breaksAfterDeadlock(new PhpCode(context))
       ? { ...scope, result: withPlainAlternative(scope.result) }
       : scope;
@@ -134,7 +134,7 @@ function chooseScope(findings: HandlerFindings, to: RewriteStage, context: Codem
 
 /**
  * Whether the owner has answered `close` to the question `gap`, or answered a question that only follows `close`. The
- * gap is where a step such as an HTTP call makes a default scope commit the last write before its message is stored.
+ * gap is where a step such as an HTTP call makes a scope of one write commit the last write before its message is stored.
  */
 function wantsOneTransaction({ file, name }: Plan['subject'], { answers }: CodemodContext): boolean {
   const answerTo = (kind: string): string | undefined => answers[questionId(kind, file, name)];

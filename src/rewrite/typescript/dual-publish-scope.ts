@@ -1,7 +1,7 @@
 /**
  * The codemod that takes a handler to dual-publish by wrapping its code in `withOutbox(…)`. This file only chooses
  * between the two kinds of scope:
- * - A default scope (`scope/`) is the default. It holds only the last write, and rolls nothing back.
+ * - A scope of one write (`scope/`) is the default. It holds only the last write, and rolls nothing back.
  * - One transaction (`one-transaction/`) holds all writes. It is used if the service's pool is not joined, if
  *   the message precedes every write, or if the user has asked for it with an answer such as
  *   `gap=close`.
@@ -24,7 +24,7 @@ import { findCatchWithEffects } from './sending/compensation.js';
 import { getBudget } from './scope/draft.js';
 import { askForOrder, isEarlyPublish, leaveEarlyPublishes, toEarlyPublish } from './scope/early-publishes.js';
 import { checkBodyReaders } from './rules/neighbours.js';
-import { planDefaultScope } from './scope/scope.js';
+import { planOneWriteScope } from './scope/scope.js';
 import { toList } from './scope/regions.js';
 import { planWithStoredCalls } from './scope/stored-calls.js';
 import { Code } from './reading/code/code.js';
@@ -84,11 +84,11 @@ function chooseScope(findings: HandlerFindings, context: CodemodContext): Codemo
 
 /** Stores the messages of callbacks that run after a commit ahead, if that protects more of them. */
 function planWithCallbacks(code: Code, fn: FunctionNode, findings: HandlerFindings, gapId: string): CodemodResult {
-  const usual = planDefaultScope(code, fn, findings, gapId);
+  const usual = planOneWriteScope(code, fn, findings, gapId);
   const count = countProtected(usual, findings);
   const ahead = count < findings.length ? withCallbacksAhead(code, findings) : null;
   if (ahead === null) return usual;
-  const result = guarded(() => planDefaultScope(ahead.code, fn, ahead.findings, gapId));
+  const result = guarded(() => planOneWriteScope(ahead.code, fn, ahead.findings, gapId));
   // The usual plan does not enter these callbacks, so it cannot say what is in the way.
   if (isRefused(usual) && isRefused(result)) return result;
   return countProtected(result, findings) > count ? result : usual;

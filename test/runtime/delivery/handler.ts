@@ -46,7 +46,7 @@ export function linkHandlers(engine) {
       const frame = { options: { stage: 'dual-publish', recover: !withdraws, withdraw: withdraws } };
       const caller = { resolve: succeed, reject: fail };
       const message = { rows: [row], mode: 'awaited', frame, reportsSend: true, caller, run };
-      new engine.QuietSends().add([message], { note, remove, run: async (work) => work(null) });
+      new engine.OneWriteSends().add([message], { note, remove, run: async (work) => work(null) });
     });
   };
 }

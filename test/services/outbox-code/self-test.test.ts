@@ -126,7 +126,7 @@ describe("the check on a team's database", () => {
     ['explicit rollback', 'explicit/outbox-event', 'isOff(options.events)', 'true'],
     ['commit', 'scope/one-transaction/defer', 'run: (onSent) =>', 'run() {}, unused: (onSent) =>'],
     ['rollback', 'orms/join-driver-pool', /\(0, \w+\.joinDriverPool\)\(.*;/, ''],
-    ['quiet', 'scope/one-write/quiet-scope', '.measure(due,', '.measure([],'],
+    ['quiet', 'scope/one-write/scope', '.measure(due,', '.measure([],'],
     ['duplicate', 'store/postgresql/rows', "String(rows[0]?.first).startsWith('t')", 'true'],
     ['relay', 'store/postgresql/row-store', "SET status = 'sent'", "SET status = 'pending'"],
   ])('fails if %s is broken', async (name, stem, right, wrong) => {

@@ -46,7 +46,7 @@ describe.skipIf(!postgres.available || !redis.available)('a service that is set 
       return stdout;
     };
     const hasJoinCode = () =>
-      ['output/install.js', 'scope/one-write/quiet-scope.js'].some((file) =>
+      ['output/install.js', 'scope/one-write/scope.js'].some((file) =>
         existsSync(path.join(cwd, 'src/outbox/runtime', file)),
       );
     /** Runs a handler in a new process. Returns whether that has hooks, and the reason of its row, if it committed apart. */

@@ -86,7 +86,7 @@ final class HeldTransaction
      * Runs $work. Without $holdsWrites it commits first, and the writes of $work commit at once.
      *
      * @param string $reason of that commit
-     * @param bool   $isWork whether it is the work of a default scope, whose writes a message may announce
+     * @param bool   $isWork whether it is the work of a scope of one write, whose writes a message may announce
      */
     public function run(bool $holdsWrites, callable $work, string $reason = 'transaction', bool $isWork = false): mixed
     {

@@ -17,7 +17,7 @@ use Doctrine\DBAL\TransactionIsolationLevel;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Events;
 
-/** @internal puts a HeldTransaction between DBAL and its driver while a default scope is open */
+/** @internal puts a HeldTransaction between DBAL and its driver while a scope of one write is open */
 final class HoldingConnection
 {
     /** Their `postFlush` listeners update a search index, purge an HTTP cache or publish to Mercure. */

@@ -7,7 +7,7 @@ namespace Outboxify\Bundle\Doctrine;
 use Outboxify\Bundle\Trace\CallStack;
 use Symfony\Component\DependencyInjection\Attribute\Exclude;
 
-/** @internal whether the latest write in a default scope is still held, or what has committed it */
+/** @internal whether the latest write in a scope of one write is still held, or what has committed it */
 #[Exclude]
 final class LastWrite
 {

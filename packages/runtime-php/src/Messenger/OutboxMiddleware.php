@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Messenger;
 
-use Outboxify\Bundle\Scope\QuietScopes;
+use Outboxify\Bundle\Scope\OneWriteScopes;
 use Outboxify\Bundle\Scope\Scopes;
 use Outboxify\Bundle\Scope\StoredMessages;
 use Symfony\Component\EventDispatcher\EventDispatcherInterface;
@@ -27,8 +27,8 @@ final class OutboxMiddleware implements MiddlewareInterface
         private Transports $transports,
         private ReceivedEventIds $receivedIds,
         private ?MiddlewareInterface $inner = null,
-        private ?QuietScopes $quietScopes = null,
-        private ?QuietSenders $quietSenders = null,
+        private ?OneWriteScopes $oneWriteScopes = null,
+        private ?OneWriteSenders $oneWriteSenders = null,
         private ?Deliveries $deliveries = null,
         private ?Redispatches $redispatches = null,
         private ?StoredMessages $storedMessages = null,
@@ -58,13 +58,13 @@ final class OutboxMiddleware implements MiddlewareInterface
         }
         $sentEvent = null;
         if (null === $ofStored && $this->wouldLeaveScope($envelope)) {
-            if ($this->depth > 0 && null !== $this->inner && $this->quietSenders?->isActive()) {
+            if ($this->depth > 0 && null !== $this->inner && $this->oneWriteSenders?->isActive()) {
                 $sentEvent = PostponedSentEvent::create($stack, $this->events);
                 $stack = $sentEvent ?? $stack;
                 // A message for `doctrine://` has to stay in the transaction of that flush.
                 $isListed = null !== $this->scopes->findListing($envelope->getMessage());
                 $flush = $isListed ? ($stack = PostponedFlush::create($stack)) : null;
-                $this->quietSenders->postponed[$envelope->getMessage()] = fn(\Closure $send) => $this->postpone(
+                $this->oneWriteSenders->postponed[$envelope->getMessage()] = fn(\Closure $send) => $this->postpone(
                     static fn() => [
                         null === $sentEvent ? $send() : $sentEvent->dispatchAfter($send),
                         $flush?->run($envelope),
@@ -77,12 +77,12 @@ final class OutboxMiddleware implements MiddlewareInterface
             $stack = $this->afterCommittedSends($stack);
         }
         $handle = fn(): Envelope => ($this->inner ?? $stack->next())->handle($envelope, $stack);
-        $taken = $this->quietSenders?->taken;
+        $taken = $this->oneWriteSenders?->taken;
         ++$this->depth;
         try {
             $result = $this->receivedIds->during(
                 $envelope,
-                fn(): Envelope => $this->quietSenders?->during($envelope, $this->transports, $handle) ?? $handle(),
+                fn(): Envelope => $this->oneWriteSenders?->during($envelope, $this->transports, $handle) ?? $handle(),
             );
             // A message that went to `doctrine://` in a caller's transaction has no send left to wait for.
             if (null !== $sentEvent) {
@@ -92,8 +92,8 @@ final class OutboxMiddleware implements MiddlewareInterface
             return $result;
         } catch (\Throwable $error) {
             if (
-                !isset($this->quietSenders->postponed[$envelope->getMessage()]) ||
-                $taken !== $this->quietSenders->taken
+                !isset($this->oneWriteSenders->postponed[$envelope->getMessage()]) ||
+                $taken !== $this->oneWriteSenders->taken
             ) {
                 throw $error;
             }
@@ -102,9 +102,9 @@ final class OutboxMiddleware implements MiddlewareInterface
 
             return $envelope;
         } finally {
-            $this->quietSenders?->postponed->offsetUnset($envelope->getMessage());
+            $this->oneWriteSenders?->postponed->offsetUnset($envelope->getMessage());
             if (0 === --$this->depth) {
-                $this->quietScopes?->withdrawPostponed();
+                $this->oneWriteScopes?->withdrawPostponed();
                 $this->storedMessages?->withdrawPostponed();
             }
             $this->scopes->sendCommitted();
@@ -123,7 +123,7 @@ final class OutboxMiddleware implements MiddlewareInterface
         );
     }
 
-    /** Queues the send of a message that a default scope has stored, where Messenger would have queued the message. */
+    /** Queues the send of a message that a scope of one write has stored, where Messenger would have queued the message. */
     private function postpone(\Closure $send): void
     {
         $sender = ClosureMiddleware::create(static function (Envelope $envelope) use ($send): Envelope {
@@ -140,7 +140,7 @@ final class OutboxMiddleware implements MiddlewareInterface
      */
     private function wouldLeaveScope(Envelope $envelope): bool
     {
-        $isInScope = $this->scopes->isOpen() || $this->quietSenders?->isActive();
+        $isInScope = $this->scopes->isOpen() || $this->oneWriteSenders?->isActive();
         if (null === $envelope->last(DispatchAfterCurrentBusStamp::class) || !$isInScope) {
             return false;
         }

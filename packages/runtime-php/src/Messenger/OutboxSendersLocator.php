@@ -22,7 +22,7 @@ final class OutboxSendersLocator implements SendersLocatorInterface
         #[Target('outboxSenders')] private SendersLocatorInterface $outboxSenders,
         private Scopes $scopes,
         private LegacySends $legacySends,
-        private ?QuietSenders $quietSenders = null,
+        private ?OneWriteSenders $oneWriteSenders = null,
     ) {}
 
     public function getSenders(Envelope $envelope): iterable
@@ -31,7 +31,7 @@ final class OutboxSendersLocator implements SendersLocatorInterface
         if (
             null === $capture &&
             !$this->scopes->isOpen() &&
-            !$this->quietSenders?->isActive() &&
+            !$this->oneWriteSenders?->isActive() &&
             !$this->legacySends->isWatching($envelope) &&
             !$this->scopes->tracer->isTracing($envelope->getMessage())
         ) {
@@ -56,7 +56,11 @@ final class OutboxSendersLocator implements SendersLocatorInterface
                 fn(Envelope $sent): Envelope => match (true) {
                     [] === $names => $this->sendNow($sent, $sender, (string) $name),
                     $this->scopes->isOpen() => $this->scopes->captureSend($sent, $sender, (string) $name, $names),
-                    $this->quietSenders?->isActive() => $this->quietSenders->send($sent, $brokers, (string) $name),
+                    $this->oneWriteSenders?->isActive() => $this->oneWriteSenders->send(
+                        $sent,
+                        $brokers,
+                        (string) $name,
+                    ),
                     default => $this->sendNow($sent, $sender, (string) $name),
                 },
             );

@@ -21,7 +21,7 @@ use Symfony\Component\Messenger\Event\WorkerMessageHandledEvent;
  * - The message comes first (`flush: 'next'`). It waits in memory, and is stored in the transaction of the next flush.
  * - The flush comes first (`flush: 'last'`). It stays uncommitted, or "held", until a hook has stored its message.
  *
- * QuietScopes reports the messages and the hooks, and FlushTransaction reports the flushes. If the other one never
+ * OneWriteScopes reports the messages and the hooks, and FlushTransaction reports the flushes. If the other one never
  * arrives, the wait ends with the request, the command or the worker's message.
  *
  * @internal

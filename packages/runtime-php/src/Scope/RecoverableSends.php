@@ -36,7 +36,7 @@ final class RecoverableSends
      *
      * @param object[] $messages
      */
-    public function send(QuietPublish $publish, array $messages): void
+    public function send(OneWritePublish $publish, array $messages): void
     {
         $isRecoverable = $this->isRecoverable($publish);
         if ($isRecoverable && $this->joinsBacklog($publish)) {
@@ -52,7 +52,7 @@ final class RecoverableSends
         }
     }
 
-    private function leaveToRecovery(QuietPublish $publish, \Throwable $error): void
+    private function leaveToRecovery(OneWritePublish $publish, \Throwable $error): void
     {
         [$destination] = $publish->destinations;
         $hasJoined = $this->tryWithBacklog(function () use ($publish, $destination, $error): bool {
@@ -70,7 +70,7 @@ final class RecoverableSends
         }
     }
 
-    private function isRecoverable(QuietPublish $publish): bool
+    private function isRecoverable(OneWritePublish $publish): bool
     {
         if (RecoveryMode::isOff($this->kernel?->getEnvironment())) {
             return false;
@@ -89,7 +89,7 @@ final class RecoverableSends
     }
 
     /** The backlog of a later transport must not hold a message back from the first. */
-    private function joinsBacklog(QuietPublish $publish): bool
+    private function joinsBacklog(OneWritePublish $publish): bool
     {
         [$first] = $publish->destinations + [null];
 

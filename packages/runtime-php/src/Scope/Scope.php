@@ -23,10 +23,10 @@ final class Scope
     /** The transaction nesting level at which the work runs. */
     public int $level = 0;
 
-    /** Of a default scope: whether it began outside a transaction, with a closed entity manager. */
+    /** Of a scope of one write: whether it began outside a transaction, with a closed entity manager. */
     public bool $followsFailedFlush = false;
 
-    /** Of a default scope: whether its messages wait for a transaction that was open when it began. */
+    /** Of a scope of one write: whether its messages wait for a transaction that was open when it began. */
     public bool $expectsTransaction = false;
 
     /** Fails the scope, even if the work catches it. */
@@ -38,19 +38,19 @@ final class Scope
     /** Commits the flush that waits for this scope, if one does. */
     public ?\Closure $commitFlush = null;
 
-    /** The options of a default scope. */
-    public ?QuietScope $quiet = null;
+    /** The options of a scope of one write. */
+    public ?OneWriteScope $quiet = null;
 
-    /** Of a default scope: deletes the outbox rows with these ids, and returns whether all are gone. */
+    /** Of a scope of one write: deletes the outbox rows with these ids, and returns whether all are gone. */
     public ?\Closure $delete = null;
 
-    /** Of a default scope: sends the messages of a QuietPublish, or leaves them to recovery. */
+    /** Of a scope of one write: sends the messages of a OneWritePublish, or leaves them to recovery. */
     public ?\Closure $sendOrLeave = null;
 
-    /** Of a default scope: the number of the last write before it. */
+    /** Of a scope of one write: the number of the last write before it. */
     public int $writesBefore = 0;
 
-    /** Of a default scope: stores a message whose write has committed, and reports that. */
+    /** Of a scope of one write: stores a message whose write has committed, and reports that. */
     public ?\Closure $storeApart = null;
 
     /** @param class-string[] $messageClasses */

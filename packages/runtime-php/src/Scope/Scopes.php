@@ -42,7 +42,7 @@ final class Scopes
 
     public Tracer $tracer;
 
-    /** @var list<Scope> the default scopes around the open ones, innermost first */
+    /** @var list<Scope> the scopes of one write around the open ones, innermost first */
     public array $quiet = [];
 
     /** What those have not committed yet. */
@@ -83,7 +83,7 @@ final class Scopes
     {
         $this->sendCommitted();
         $run = fn(): mixed => $this->runInTransaction($scope, $work, $ownsEntities, $readCommitted);
-        // A default scope further out must not delay this one's commit.
+        // A scope of one write further out must not delay this one's commit.
         $result = null === $this->held ? $run() : $this->held->run(false, $run);
         if ($this->isOpen()) {
             $this->handOver($scope, $this->open[0]);
@@ -96,7 +96,7 @@ final class Scopes
         return $result;
     }
 
-    /** Runs a default scope as a part of the open one, without a savepoint. */
+    /** Runs a scope of one write as a part of the open one, without a savepoint. */
     public function runJoined(Scope $scope, callable $work): mixed
     {
         try {
@@ -162,7 +162,7 @@ final class Scopes
         return $work();
     }
 
-    /** Hides the outbox's own statements from the trace, and from a default scope that is still open. */
+    /** Hides the outbox's own statements from the trace, and from a scope of one write that is still open. */
     public function runAside(\Closure $work): mixed
     {
         return $this->tracer->untraced(
@@ -326,7 +326,7 @@ final class Scopes
         $this->defer($toSend, $rowIds, $this->allowRecovery($port, $toSend, $rowIds, $call));
     }
 
-    public function sendWithOpenScope(QuietPublish $publish): void
+    public function sendWithOpenScope(OneWritePublish $publish): void
     {
         $this->open[0]->sends[] = $publish->defer($publish->send, $this->open[0]->logsSendErrors);
     }
@@ -368,7 +368,7 @@ final class Scopes
      */
     public function sendCommitted(): void
     {
-        // A default scope calls this when it has committed.
+        // A scope of one write calls this when it has committed.
         if ([] !== $this->quiet) {
             return;
         }
@@ -455,14 +455,14 @@ final class Scopes
         return null !== $stamp && isset($this->stored[$stamp]) ? $stamp->getEventId() : null;
     }
 
-    /** A default scope inside an inbox, or inside one transaction, still leaves an outage to recovery. */
+    /** A scope of one write inside an inbox, or inside one transaction, still leaves an outage to recovery. */
     private function allowRecovery(string $destination, array $messages, array $rowIds, \Closure $send): \Closure
     {
         $listing = [] === $messages ? null : $this->findListing($messages[0]);
         if (true !== $listing?->quiet?->hasOneOutcome()) {
             return $send;
         }
-        $publish = QuietPublish::create($listing, $messages, static fn() => null, $send);
+        $publish = OneWritePublish::create($listing, $messages, static fn() => null, $send);
         [$publish->rowIds, $publish->destinations] = [array_filter($rowIds), [$destination]];
         $publish->allowRecovery();
 

@@ -9,7 +9,7 @@ use Outboxify\Bundle\Doctrine\Sql;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\Messenger\BusMiddleware;
 use Outboxify\Bundle\Messenger\ClosureMiddleware;
-use Outboxify\Bundle\Messenger\QuietSenders;
+use Outboxify\Bundle\Messenger\OneWriteSenders;
 use Outboxify\Bundle\Messenger\SendError;
 use Outboxify\Bundle\Messenger\Transports;
 use Outboxify\Bundle\Payload\MemoryLimit;
@@ -39,8 +39,8 @@ final class StoredMessages
 
     public function __construct(
         private Scopes $scopes,
-        private QuietScopes $quietScopes,
-        private QuietSenders $quietSenders,
+        private OneWriteScopes $oneWriteScopes,
+        private OneWriteSenders $oneWriteSenders,
         private LegacySends $legacySends,
         private Transactions $transactions,
         private Transports $transports,
@@ -315,7 +315,7 @@ final class StoredMessages
         return $result;
     }
 
-    /** Makes the direct send, with the outcomes that a default scope has. Throws what the middleware has thrown. */
+    /** Makes the direct send, with the outcomes that a scope of one write has. Throws what the middleware has thrown. */
     private function send(StoredMessage $stored, Envelope $given, bool $isMoved): Envelope
     {
         $envelope = [] === $stored->senders ? $given : $stored->toEnvelope($given->getMessage());
@@ -331,7 +331,7 @@ final class StoredMessages
         $isLeftToRelay = null !== $stored->id && !$stored->scope->alsoSends;
         if ([] !== $stored->senders && !$isLeftToRelay && !$stored->isQueued) {
             $publish->send = $send;
-            $this->quietScopes->sendStored($publish, $isMoved);
+            $this->oneWriteScopes->sendStored($publish, $isMoved);
         }
         $this->announceSend($envelope, $stored);
 
@@ -352,7 +352,7 @@ final class StoredMessages
         }
         $stored->isAnnounced = true;
         try {
-            $this->quietScopes->commitAndSend(reason: 'outside-call');
+            $this->oneWriteScopes->commitAndSend(reason: 'outside-call');
             $this->events->dispatch(new MessageSentToTransportsEvent($envelope, $stored->senders));
         } catch (\Throwable $error) {
             $this->withdrawRest($stored);
@@ -379,18 +379,18 @@ final class StoredMessages
             return;
         }
         if ($stored->isQueued) {
-            $this->quietSenders->takeBack($stored->toEnvelope($message), reset($stored->senders));
+            $this->oneWriteSenders->takeBack($stored->toEnvelope($message), reset($stored->senders));
             $stored->isQueued = false;
         }
-        if ($this->quietScopes->withdraw($this->toPublish($stored, [], static fn() => null))) {
+        if ($this->oneWriteScopes->withdraw($this->toPublish($stored, [], static fn() => null))) {
             $stored->id = null;
         }
     }
 
     /** @param object[] $messages */
-    private function toPublish(StoredMessage $stored, array $messages, \Closure $send): QuietPublish
+    private function toPublish(StoredMessage $stored, array $messages, \Closure $send): OneWritePublish
     {
-        $publish = QuietPublish::create($stored->scope, $messages, null, $send);
+        $publish = OneWritePublish::create($stored->scope, $messages, null, $send);
         $publish->rowIds = null === $stored->id ? [] : [$stored->id->getEventId()];
         $publish->destinations = array_map('strval', array_keys($stored->senders));
 
@@ -402,7 +402,7 @@ final class StoredMessages
     {
         $stays = fn(StoredMessage $each): bool => match (true) {
             null !== $each->id => $this->scopes->hasRow($each->id->getEventId()),
-            $each->isQueued => null !== QuietSenders::findQueued($each->toEnvelope($message), reset($each->senders)),
+            $each->isQueued => null !== OneWriteSenders::findQueued($each->toEnvelope($message), reset($each->senders)),
             // Nothing tells of its transaction. If the stamps are the same, either serves the first dispatch.
             default => $each->givenStamps != $stored->givenStamps,
         };

@@ -9,7 +9,7 @@ use Doctrine\ORM\Events;
 use Outboxify\Bundle\Doctrine\HeldTransaction;
 use Outboxify\Bundle\Doctrine\Transactions;
 
-/** @internal the messages of default scopes that were dispatched before the flush of their data */
+/** @internal the messages of scopes of one write that were dispatched before the flush of their data */
 final class UnflushedMessages
 {
     /**

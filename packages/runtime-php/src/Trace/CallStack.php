@@ -7,7 +7,7 @@ namespace Outboxify\Bundle\Trace;
 use Doctrine\Persistence\ObjectManager;
 use Outboxify\Bundle\Doctrine\InboxTable;
 use Outboxify\Bundle\OutboxInterface;
-use Outboxify\Bundle\Scope\QuietScopes;
+use Outboxify\Bundle\Scope\OneWriteScopes;
 use Outboxify\Bundle\Storage\LegacyNotes;
 use Outboxify\Bundle\Storage\OutboxMessageFactory;
 use Outboxify\Bundle\Storage\OutboxRepository;
@@ -43,7 +43,7 @@ final class CallStack
     {
         [$frames, $sites, $inScope] = [debug_backtrace(\DEBUG_BACKTRACE_IGNORE_ARGS), [], []];
         foreach ($frames as $index => $frame) {
-            if (QuietScopes::class === ($frame['class'] ?? '') && 'runHolding' === $frame['function']) {
+            if (OneWriteScopes::class === ($frame['class'] ?? '') && 'runHolding' === $frame['function']) {
                 $inScope = $sites;
             } elseif (isset($frame['file']) && !self::isLibrary($frame['file'], $frames[$index + 1]['class'] ?? '')) {
                 $sites[] = "{$frame['file']}:{$frame['line']}";

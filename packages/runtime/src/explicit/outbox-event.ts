@@ -12,8 +12,8 @@ import { isOff, isSwitchedOff } from '../core/state/off-switch.js';
 import { toScopeOptions } from '../core/state/options.js';
 import type { LevelOptions, Routes } from '../core/state/options.js';
 import { runSwitchedOff, runTraced } from '../core/state/run.js';
-import { findQuiet, isQuiet } from '../core/state/scope.js';
-import type { QuietMessage } from '../core/state/scope.js';
+import { findOneWrite, isQuiet } from '../core/state/scope.js';
+import type { OneWriteMessage } from '../core/state/scope.js';
 import { captureStack, readOrigin } from '../prove/trace-text.js';
 import type { Origin } from '../prove/trace-text.js';
 import { isTraceOn } from '../prove/trace.js';
@@ -178,7 +178,7 @@ class Event<Result> implements OutboxEvent<Result> {
     const isInPlace = this.rollsBack && (this.isLeftToScope || isOff(options.events) || findDatabase() === null);
     const result = isInPlace ? await run() : undefined;
     const send = isInPlace ? (): Promise<unknown> => Promise.resolve(result) : run;
-    const takeCommitted = (): readonly QuietMessage[] => apart?.takeCommitted() ?? [];
+    const takeCommitted = (): readonly OneWriteMessage[] => apart?.takeCommitted() ?? [];
     this.pending.push({ identity: [attempt], rows: [], findState: () => 'unknown', send, takeCommitted });
   }
 
@@ -192,7 +192,7 @@ class Event<Result> implements OutboxEvent<Result> {
     const stores = this.pending.splice(0);
     if (stores.length === 0) return undefined as unknown as Result;
     // A caller's scope may have delayed the commit.
-    const outer = this.isLeftToScope ? null : findQuiet(openFrame()?.scope);
+    const outer = this.isLeftToScope ? null : findOneWrite(openFrame()?.scope);
     if (outer !== null) await outer.commitSoFar();
     // The handler has joined a transaction that its caller has yet to commit.
     if (this.attempt?.state === 'open') await insertRemembered(this.attempt)?.catch(ignore);
@@ -209,7 +209,7 @@ class Event<Result> implements OutboxEvent<Result> {
     const stores = this.phase === 'stored' ? this.pending.splice(0) : [];
     if (stores.length === 0 || this.pool === null) return;
     // As in `send`, the rows may not have committed yet. An error of a caller's scope is left for its code.
-    await findQuiet(openFrame()?.scope)?.flush().catch(ignore);
+    await findOneWrite(openFrame()?.scope)?.flush().catch(ignore);
     if (this.attempt?.state === 'open') await insertRemembered(this.attempt)?.catch(ignore);
     await discardStores(stores, this.pool);
   }

@@ -10,8 +10,8 @@ import type { Separation } from '../core/state/commit-note.js';
 import { outside } from '../core/state/frames.js';
 import type { LevelOptions } from '../core/state/options.js';
 import { runInLevel, runTraced } from '../core/state/run.js';
-import { createQuietScope } from '../core/state/scope.js';
-import type { QuietMessage } from '../core/state/scope.js';
+import { createOneWriteScope } from '../core/state/scope.js';
+import type { OneWriteMessage } from '../core/state/scope.js';
 import { currentTrace } from '../prove/trace.js';
 import type { Trace } from '../prove/trace.js';
 import type { RowState, StoredRow } from '../store/shared/row-state.js';
@@ -44,7 +44,7 @@ export interface Pending {
   /** Whether the code still has the connection of its transaction. */
   isHeld?(): boolean;
   /** Returns the messages that it has sent, unless their transaction may still be open. */
-  takeCommitted(): readonly QuietMessage[];
+  takeCommitted(): readonly OneWriteMessage[];
   /** Deletes rows of its transaction. Never rejects. */
   remove?(rows: readonly OutboxRow[], state: State): Promise<void>;
 }
@@ -65,7 +65,7 @@ export function runPublisher(
   publish: (messages: UnjoinedScope) => Promise<unknown>,
 ): Promise<unknown> {
   const options = { ...given, isUnjoined: true };
-  const scope = createQuietScope(options);
+  const scope = createOneWriteScope(options);
   const messages = (scope.quiet.transaction = new UnjoinedScope(scope, pool));
   return outside(() =>
     runTraced(
@@ -106,7 +106,7 @@ export class StoredPublish implements Pending {
   private trace: Trace | undefined;
   private quiet: UnjoinedScope | undefined;
   private result: Promise<unknown> = Promise.resolve();
-  private messages: readonly QuietMessage[] = [];
+  private messages: readonly OneWriteMessage[] = [];
   private kind: Insertion['kind'] = 'failed';
   private mayBeOpen = false;
   private row: StoredRow = { id: '', transactionId: '' };
@@ -185,7 +185,7 @@ export class StoredPublish implements Pending {
     return this.entered.isHeld?.() === true;
   }
 
-  takeCommitted(): readonly QuietMessage[] {
+  takeCommitted(): readonly OneWriteMessage[] {
     return this.mayBeOpen ? [] : (this.quiet?.takeCommitted() ?? []);
   }
 

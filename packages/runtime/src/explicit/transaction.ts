@@ -5,7 +5,7 @@ import { findScopes } from '../core/capture/scope-link.js';
 import { openFrame } from '../core/state/frames.js';
 import { isPoolJoined } from '../core/state/join-link.js';
 import { areAllSwitchedOff } from '../core/state/off-switch.js';
-import { findQuiet } from '../core/state/scope.js';
+import { findOneWrite } from '../core/state/scope.js';
 import { findFirstQuery } from '../prove/trace.js';
 import type { Runner } from '../store/run.js';
 import { isConflict, isInAbortedTransaction, repeat } from '../store/shared/database-errors.js';
@@ -78,7 +78,7 @@ export async function transaction<Database, Result>(
     return runPlainly();
   }
   // The write that a caller's scope holds must not be taken for an open transaction.
-  const outer = findQuiet(openFrame()?.scope);
+  const outer = findOneWrite(openFrame()?.scope);
   if (outer !== null) await outer.commitSoFar();
   let progress: Progress = { hasBegun: false };
   let attempts = 0;

@@ -9,7 +9,7 @@ import type { Pool } from '../core/connection/pool.js';
 import { runAloneInTime } from '../core/connection/separate-connection.js';
 import { notesIn, runPromptly } from '../core/connection/spare-connection.js';
 import { storeApart } from '../core/connection/lock-timeout.js';
-import { QuietSends } from '../core/capture/ordered-sends.js';
+import { OneWriteSends } from '../core/capture/ordered-sends.js';
 import type { Stored } from '../core/capture/ordered-sends.js';
 import { waitForMarks } from '../core/sends/wait-for-marks.js';
 import { addCommitNote } from '../core/state/commit-note.js';
@@ -18,18 +18,18 @@ import { rowsOf } from '../core/state/deferred.js';
 import { outside } from '../core/state/frames.js';
 import { insertCompleted } from '../core/state/incomplete-rows.js';
 import { nameOf } from '../core/state/scope.js';
-import type { Frame, Quiet, QuietMessage, Scope } from '../core/state/scope.js';
+import type { Frame, OneWrite, OneWriteMessage, Scope } from '../core/state/scope.js';
 
 const notHeld: Separation = { reason: 'not-held', cause: '' };
 
 /** Each message is stored by itself and then sent. While the scope is paused, its messages wait for `outboxEvent` instead. */
-export class UnjoinedScope implements Quiet {
+export class UnjoinedScope implements OneWrite {
   usesDatabase = false;
   readonly hasWriteWithoutMessage = false;
   /** Called for each message that comes while the scope is paused. */
   private onMessage: (() => void) | null = null;
-  private readonly sends = new QuietSends();
-  private readonly waiting: QuietMessage[] = [];
+  private readonly sends = new OneWriteSends();
+  private readonly waiting: OneWriteMessage[] = [];
   /** Resolves when the messages so far are stored. It is pending while the scope is paused. */
   private stored: Promise<void> = resolved;
   private endPause: (() => void) | null = null;
@@ -58,7 +58,7 @@ export class UnjoinedScope implements Quiet {
     return false;
   }
 
-  add(message: QuietMessage): void {
+  add(message: OneWriteMessage): void {
     this.usesDatabase = true;
     this.sends.number(message);
     this.waiting.push(message);
@@ -73,12 +73,12 @@ export class UnjoinedScope implements Quiet {
   }
 
   /** Returns the messages of a paused scope. Pass them to `resume`, unless their transaction has rolled back. */
-  takeWaiting(): readonly QuietMessage[] {
+  takeWaiting(): readonly OneWriteMessage[] {
     return this.waiting.splice(0);
   }
 
   /** Sends the messages. `stored` is null if they have no rows, and missing if they are still to be stored. */
-  resume(messages: readonly QuietMessage[], stored?: Stored | null): void {
+  resume(messages: readonly OneWriteMessage[], stored?: Stored | null): void {
     if (stored === undefined) this.waiting.unshift(...messages);
     else this.sends.add(messages, stored);
     this.endPause?.();
@@ -110,7 +110,7 @@ export class UnjoinedScope implements Quiet {
   }
 
   /** Returns the messages whose marks the handler has yet to wait for. */
-  takeCommitted(): readonly QuietMessage[] {
+  takeCommitted(): readonly OneWriteMessage[] {
     return this.sends.committed.splice(0);
   }
 
@@ -135,7 +135,7 @@ export class UnjoinedScope implements Quiet {
 }
 
 /** `separation` is null for rows that commit with their write. */
-export function toRows(messages: readonly QuietMessage[], separation: Separation | null): readonly OutboxRow[] {
+export function toRows(messages: readonly OneWriteMessage[], separation: Separation | null): readonly OutboxRow[] {
   return messages.flatMap((message) => addCommitNote(rowsOf(message), message.frame, separation));
 }
 

@@ -4,7 +4,7 @@ import { hasMethod } from '../common/reflection.js';
 import { ignore } from '../core/connection/pool.js';
 import { openDelivery } from '../core/state/deliveries.js';
 import { openFrame } from '../core/state/frames.js';
-import { findQuiet } from '../core/state/scope.js';
+import { findOneWrite } from '../core/state/scope.js';
 import { log } from '../telemetry/logger.js';
 import { batches, joinBatch } from './batches.js';
 import { isUnitTest } from './claim-database.js';
@@ -136,7 +136,7 @@ async function runWork(work: Work, { ack, done }: Options, end: End): Promise<un
         }),
     );
     // A scope of one write around the subscriber may still hold its last write.
-    await findQuiet(openFrame()?.scope)?.commitSoFar();
+    await findOneWrite(openFrame()?.scope)?.commitSoFar();
     isDone = isAcknowledged && !isUnfinished(result);
     return result;
   } finally {

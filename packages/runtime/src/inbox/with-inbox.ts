@@ -3,7 +3,7 @@
 import { afterCommit } from '../scope/api.js';
 import { inOwnTurn } from '../scope/enlist/turns.js';
 import { runScope } from '../scope/one-transaction/run.js';
-import { leaveQuiet, openScope } from '../scope/open.js';
+import { leaveOneWrite, openScope } from '../scope/open.js';
 import { driver } from '../scope/orm-transaction/driver.js';
 import { ScopeTransaction } from '../scope/orm-transaction/transaction.js';
 import { openDelivery } from '../core/state/deliveries.js';
@@ -59,7 +59,7 @@ export interface InboxOptions {
  * missing, or the database user may not write it, the work runs unrecorded.
  */
 export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>): Promise<T | undefined> {
-  if (openFrame()?.scope.quiet !== undefined) return leaveQuiet(() => withInbox(options, work));
+  if (openFrame()?.scope.quiet !== undefined) return leaveOneWrite(() => withInbox(options, work));
   const ids = identify(options.message);
   if (ids === null) return openScope(toScope(options), work);
   const noteStart = delayStart(ids);

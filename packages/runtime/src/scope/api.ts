@@ -7,7 +7,7 @@ import { commitScope } from './one-transaction/run.js';
 import { openScope } from './open.js';
 import { keepOpen } from '../core/state/levels.js';
 import { openFrame, outside } from '../core/state/frames.js';
-import { quietOf } from '../core/state/join-link.js';
+import { getOneWrite } from '../core/state/join-link.js';
 import { toScopeOptions } from '../core/state/options.js';
 import type {
   HandlerOptions,
@@ -19,7 +19,7 @@ import type {
   SendMode,
   TransactionScopeOptions,
 } from '../core/state/options.js';
-import { findQuiet, isQuiet, track } from '../core/state/scope.js';
+import { findOneWrite, isQuiet, track } from '../core/state/scope.js';
 import { shareFunctions } from '../core/state/shared-functions.js';
 
 export type { HandlerOptions, QuietScopeOptions, Routes, ScopeOptions, SendMode, TransactionScopeOptions };
@@ -97,8 +97,8 @@ export async function commitSoFar(options?: { readonly ifQuiet?: boolean; readon
   const frame = openFrame();
   if (frame === null) return;
   if (options?.holds === 'none' && frame.level !== undefined)
-    frame.level.unheldAt = findQuiet(frame.scope)?.messageCount ?? 0;
-  if (isQuiet(frame.scope)) await findQuiet(frame.scope)?.commitSoFar();
+    frame.level.unheldAt = findOneWrite(frame.scope)?.messageCount ?? 0;
+  if (isQuiet(frame.scope)) await findOneWrite(frame.scope)?.commitSoFar();
   else if (frame.options.quiet !== true && options?.ifQuiet !== true) await commitScope(frame.scope);
 }
 
@@ -133,7 +133,7 @@ export function afterCommit<T>(call: () => T, mode: SendMode = 'awaited'): T | u
   const frame = openFrame();
   const run = (): T => inTrace(undefined, call);
   if (frame === null) return run();
-  const quiet = quietOf(frame.scope);
+  const quiet = getOneWrite(frame.scope);
   if (mode === 'unawaited' && quiet?.isSettled === true && !quiet.isInTransaction(frame)) return outside(call);
   if (quiet !== null) {
     const inContext = new AsyncResource('OutboxCall');

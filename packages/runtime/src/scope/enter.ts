@@ -5,7 +5,7 @@ import { runInLevel, runSwitchedOff, runTraced } from '../core/state/run.js';
 import { frames, openFrame } from '../core/state/frames.js';
 import { findRunningJoinCheck, isJoinBroken, startJoinCheck } from '../core/state/join-link.js';
 import type { LevelOptions } from '../core/state/options.js';
-import { createQuietScope, findQuiet, isQuiet } from '../core/state/scope.js';
+import { createOneWriteScope, findOneWrite, isQuiet } from '../core/state/scope.js';
 import type { Frame } from '../core/state/scope.js';
 import { findSharedFunction } from '../core/state/shared-functions.js';
 
@@ -40,7 +40,7 @@ async function enter<T>(options: LevelOptions, work: () => Promise<T>): Promise<
 function open<T>(options: LevelOptions, work: () => Promise<T>): Promise<T> {
   const outer = openFrame();
   if (outer === null ? options.quiet === true && options.isOff !== true : isQuiet(outer.scope))
-    return openQuiet(outer, options, work);
+    return openOneWrite(outer, options, work);
   if (outer === null && options.isOff === true) return runSwitchedOff(options, work);
   // Either the caller or the scope around it has come through `open`.
   return (findSharedFunction('openTransaction') as OpenTransaction)(outer, options, work);
@@ -48,13 +48,13 @@ function open<T>(options: LevelOptions, work: () => Promise<T>): Promise<T> {
 
 export type OpenTransaction = <T>(outer: Frame | null, options: LevelOptions, work: () => Promise<T>) => Promise<T>;
 
-function openQuiet<T>(parent: Frame | null, options: LevelOptions, work: () => Promise<T>): Promise<T> {
-  if (options.quiet !== true || options.isOff === true) return leaveQuiet(() => open(options, work));
-  return runInLevel(parent?.scope ?? createQuietScope(options, output.response.getStore()), parent, options, work);
+function openOneWrite<T>(parent: Frame | null, options: LevelOptions, work: () => Promise<T>): Promise<T> {
+  if (options.quiet !== true || options.isOff === true) return leaveOneWrite(() => open(options, work));
+  return runInLevel(parent?.scope ?? createOneWriteScope(options, output.response.getStore()), parent, options, work);
 }
 
 /** Commits the caller's scope of one write, and runs work outside it. That can then roll back without taking earlier writes along. */
-export async function leaveQuiet<T>(work: () => Promise<T>): Promise<T> {
-  await findQuiet(openFrame()?.scope)?.commitSoFar();
+export async function leaveOneWrite<T>(work: () => Promise<T>): Promise<T> {
+  await findOneWrite(openFrame()?.scope)?.commitSoFar();
   return frames.run(undefined as unknown as Frame, work);
 }

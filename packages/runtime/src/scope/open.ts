@@ -14,7 +14,7 @@ import { createScope } from '../core/state/scope.js';
 import type { Frame, Scope } from '../core/state/scope.js';
 import { shareFunctions } from '../core/state/shared-functions.js';
 
-export { leaveQuiet } from './enter.js';
+export { leaveOneWrite } from './enter.js';
 
 /** Runs `work` in a scope. If the work of a scope of one write is not async, what it throws at once is thrown at once. */
 export function openScope<T>(options: LevelOptions, work: () => PromiseLike<T>): Promise<T> {

@@ -2,8 +2,8 @@
 // its publish waits until the code calls it. So the send keeps its place, its result and its error.
 import { clearTimeout, setTimeout } from 'timers';
 import { frames, openFrame, outside, runIn } from '../core/state/frames.js';
-import { quietOf } from '../core/state/join-link.js';
-import type { Quiet, QuietMessage } from '../core/state/scope.js';
+import { getOneWrite } from '../core/state/join-link.js';
+import type { OneWrite, OneWriteMessage } from '../core/state/scope.js';
 
 /** A callback that has not been called this long after the commit is taken to have been skipped. */
 const patienceMs = 20_000;
@@ -16,7 +16,7 @@ const patienceMs = 20_000;
 export function storeAhead<T>(callback: () => T): () => T {
   const frame = openFrame();
   if (frame === null) return callback;
-  if (quietOf(frame.scope)?.hasPool !== true) return () => runIn(frame, callback);
+  if (getOneWrite(frame.scope)?.hasPool !== true) return () => runIn(frame, callback);
   let onCalled: (() => void) | undefined;
   const called = new Promise<void>((resolve) => (onCalled = resolve)) as Promise<void> | null;
   const ahead = { called, add: addAhead };
@@ -32,13 +32,13 @@ export function storeAhead<T>(callback: () => T): () => T {
 }
 
 /** Adds a message to its scope, and lets nothing of its send happen before `called`. */
-export function addAhead(quiet: Quiet, message: QuietMessage, called: Promise<void>): void {
+export function addAhead(quiet: OneWrite, message: OneWriteMessage, called: Promise<void>): void {
   const { caller } = message;
   // A callback that is called before its transaction has ended, as in a test that never commits, sends at once.
   const sendUnstored = (): unknown => message.run();
   let next = sendUnstored;
   let hasGoneOn = false;
-  const run: QuietMessage['run'] = (onSent, withdraw) => {
+  const run: OneWriteMessage['run'] = (onSent, withdraw) => {
     if (hasGoneOn) return onSent?.();
     const giveUp = (): void => {
       next = sendUnstored;

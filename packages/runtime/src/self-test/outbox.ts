@@ -1,4 +1,4 @@
-// The self-test's checks of commit, rollback and the quiet scope, and the sample handler that other suites reuse.
+// The self-test's checks of commit, rollback and the scope of one write, and the sample handler that other suites reuse.
 
 import { rejects } from 'assert';
 import { settings } from '../common/settings.js';
@@ -22,7 +22,7 @@ interface Handler {
   readonly route: CapturedRoute;
   run(stage: ScopeOptions['stage'], error?: Error): Promise<void>;
   /** Runs in the scope that a rewrite writes. `send` is the broker's client. */
-  runQuietly(send: () => Promise<unknown>, error?: Error): Promise<void>;
+  runInOneWrite(send: () => Promise<unknown>, error?: Error): Promise<void>;
   outcome(status?: string): Promise<{ rows: number; events: number; sends: number }>;
 }
 
@@ -40,7 +40,7 @@ export function withHandler(check: (handler: Handler, context: Context) => Promi
           capture(bus, { send: () => (sends += 1) }).send();
           if (error !== undefined) throw error;
         }),
-      runQuietly: (send, error) =>
+      runInOneWrite: (send, error) =>
         withOutbox(
           { stage: 'dual-publish', events: [route], quiet: true, recover: true, idleMs: Infinity },
           async () => {
@@ -68,12 +68,12 @@ export const checks: Checks = {
     await rejects(handler.run('dual-publish', new Error('on purpose')), /on purpose/);
     expectEqual(await handler.outcome(), { rows: 0, events: 0, sends: 0 });
   }),
-  'quiet scope: the write and its event commit before the send, and a later error undoes nothing': withJoin(
+  'scope of one write: the write and its event commit before the send, and a later error undoes nothing': withJoin(
     withHandler(async (handler) => {
       let atSend = {};
       // A send runs outside the scope, so it sees only what is committed.
       const send = async (): Promise<unknown> => (atSend = await handler.outcome());
-      await rejects(handler.runQuietly(send, new Error('on purpose')), /on purpose/);
+      await rejects(handler.runInOneWrite(send, new Error('on purpose')), /on purpose/);
       await flushSendNotes();
       expectEqual(
         { atSend, after: await handler.outcome() },

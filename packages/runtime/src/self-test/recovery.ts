@@ -35,7 +35,7 @@ const recoversAfterOutage = withHandler(async (handler, { name }) => {
   recoverWith(name, (send) => send({}));
   recoverRoute(handler.route, { client: name, resender: { send: () => Promise.resolve((recovered += 1)) } });
   const outage = Object.assign(new Error('The check has no broker, on purpose.'), { code: 'ECONNREFUSED' });
-  await handler.runQuietly(() => Promise.reject(outage));
+  await handler.runInOneWrite(() => Promise.reject(outage));
   expectEqual(await handler.outcome(), { rows: 1, events: 1, sends: 0 });
   const deadline = Date.now() + patienceMs;
   while ((await recoverOnce()) === 0 && Date.now() < deadline) await new Promise((resolve) => setTimeout(resolve, 50));

@@ -24,7 +24,7 @@ export interface ScopeCall {
   readonly events: readonly { readonly type: string | null; readonly transport: string | null }[];
   /** True if the callback returns the name of a `return`, `break` or `continue` to execute after the scope. */
   readonly handsOverExit: boolean;
-  /** Set only for a default scope: the `protection` option, or else `all-writes`. */
+  /** Set only for a scope of one write: the `protection` option, or else `all-writes`. */
   readonly protection?: Protection | undefined;
   /** Set if that option states one for each type. `protection` is then `gap`. */
   readonly protectionByType?: ReadonlyMap<string, Protection> | undefined;
@@ -75,7 +75,7 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
   if ((kind === 'with-outbox' || kind === 'with-inbox') && mayKeep(first)) keeping.set(spanKey(span), span);
   switch (kind) {
     case 'commit-so-far':
-      // Its options are for default scopes.
+      // Its options are for scopes of one write.
       if (call.fact.args.length === 0) commits.set(spanKey(span), span);
       return UNKNOWN;
     case 'dual-publish':

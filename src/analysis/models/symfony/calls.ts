@@ -1,4 +1,4 @@
-import { opensDefaultScope } from '../../../ir/php.js';
+import { opensOneWriteScope } from '../../../ir/php.js';
 import { DEFAULT_STAMPS_PROVIDER } from '../../../ir/php.js';
 import { dotted } from '../../../ir/visit.js';
 import { UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
@@ -21,7 +21,7 @@ import { siteOf, toDoubt, toWrite } from './effects.js';
 import { entityNameOf, mayBeEntitySetter, toStaged } from './entities.js';
 import { callEnvelope } from './envelopes.js';
 import { dispatchEvent } from './event-dispatcher.js';
-import { callGenerated, openDefaultScope } from './generated-code.js';
+import { callGenerated, openOneWriteScope } from './generated-code.js';
 import { libraryTypeOf, libraryValue } from './library-types.js';
 import { callNotification, sendMail } from './mails.js';
 import { dispatchMessage, sendToTransport } from './messenger.js';
@@ -35,8 +35,8 @@ export const HANDLE_TRAIT = 'Symfony\\Component\\Messenger\\HandleTrait';
 export function callMethod(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value | null {
   const { generated, gapOfClass } = projectOf(state);
   if (generated.has(receiver.module))
-    return opensDefaultScope(call.method)
-      ? openDefaultScope(state, frame, receiver, call)
+    return opensOneWriteScope(call.method)
+      ? openOneWriteScope(state, frame, receiver, call)
       : callGenerated(state, frame, call);
   const special = state.specialExternal(receiver.module, `${receiver.module}.${call.method ?? ''}`);
   if (special !== undefined) return callWrapper(state, frame, special, call);

@@ -26,7 +26,7 @@ function startOf(frame: Frame, call: Call): string {
 }
 
 /** Evaluates `$outbox->scope()`: records the declared protection, and returns the outbox, since the result has the same scope methods. */
-export function openDefaultScope(state: InterpreterState, frame: Frame, outbox: Value, call: Call): Value {
+export function openOneWriteScope(state: InterpreterState, frame: Frame, outbox: Value, call: Call): Value {
   const declared = (['gap', 'last-write'] as const).find((name) =>
     call.args.some((each) => each.kind === 'string' && each.value === name),
   );

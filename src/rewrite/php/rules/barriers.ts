@@ -1,5 +1,5 @@
 /**
- * Finds the barriers of a handler. A default scope holds its last write uncommitted until the message is stored. A
+ * Finds the barriers of a handler. A scope of one write holds its last write uncommitted until the message is stored. A
  * barrier is a step before which it has to commit, because others could notice the open transaction: the request in
  * `$em->flush(); $http->request(…); $bus->dispatch(…);`.
  */

@@ -20,7 +20,7 @@ import {
   spanOf,
   type Located,
 } from '../reading/source/nodes.js';
-import { isDefaultScope, RUNS_TRANSACTION } from '../reading/trace/actions.js';
+import { isOneWriteScope, RUNS_TRANSACTION } from '../reading/trace/actions.js';
 import type { PhpCode } from '../reading/trace/code.js';
 import { handlesInTransaction } from '../reading/trace/routing.js';
 import { isWrite, rootOf } from '../reading/trace/steps.js';
@@ -117,7 +117,7 @@ export function hasCallerWithTransaction(
   return callsOf(code, fn).some((call) => {
     const site = code.project.locate(call.span);
     if (site === null) return false;
-    const isDefault = ancestorsOf(site.node).some((node) => isDefaultScope({ file: site.file, node }));
+    const isDefault = ancestorsOf(site.node).some((node) => isOneWriteScope({ file: site.file, node }));
     if ((countsBuses ? isInTransaction(site, call) : isInOwnTransaction(site)) && !isDefault) return true;
     const caller = methodAround(site);
     return caller !== undefined && hasCallerWithTransaction(code, caller, countsBuses, seen);

@@ -1,5 +1,5 @@
 /**
- * Applies the user's answer `harmless`: nobody can tell whether a write had committed when a method ran. A default scope
+ * Applies the user's answer `harmless`: nobody can tell whether a write had committed when a method ran. A scope of one write
  * then need not commit before it, which can close a gap. The answer is kept for that method in the whole project. It
  * covers the outside calls below it, and never a query or a publish.
  */

@@ -27,7 +27,7 @@ function findImplementationWithout(
 }
 
 /**
- * Whether the service can run a default scope, which needs the driver middleware of DBAL 3.3. An unknown version passes.
+ * Whether the service can run a scope of one write, which needs the driver middleware of DBAL 3.3. An unknown version passes.
  */
 export function canHoldCommits({ workspace, service }: CodemodContext): boolean {
   const [major = Infinity, minor = Infinity] = composerVersion(workspace, service.root, 'doctrine/dbal') ?? [];

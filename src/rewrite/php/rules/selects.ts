@@ -1,5 +1,5 @@
 /**
- * Finds the queries that must not run in the transaction in which a default scope holds a write: `SELECT charge(?)` calls
+ * Finds the queries that must not run in the transaction in which a scope of one write holds a write: `SELECT charge(?)` calls
  * a function that may write, and `SELECT now()` would get the time at which the transaction began. The generated PHP
  * detects them at run time, in `StatementKind.php`. This file predicts where a scope commits, and
  * test/services/symfony/early-commits.test.ts holds both to one table.

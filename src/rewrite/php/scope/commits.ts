@@ -1,5 +1,5 @@
 /**
- * Decides where one default scope commits. The scope holds its last write uncommitted until the message is stored. The
+ * Decides where one scope of one write commits. The scope holds its last write uncommitted until the message is stored. The
  * rewrite commits before each barrier:
  *   $em->flush(); $this->outbox->commitSoFar(); $http->request(…);
  * A publish commits too, unless the scope stores several messages together and sends them when it ends.

@@ -14,7 +14,7 @@ import { isTail } from '../reading/source/flow.js';
 import { deleteStatement, indentAt, indentableLines, replace } from '../reading/source/layout.js';
 import { argumentValues, bodyOf, contains, findOwn, isClosure, ofType, spanOf } from '../reading/source/nodes.js';
 import type { Located } from '../reading/source/nodes.js';
-import { isDefaultScope } from '../reading/trace/actions.js';
+import { isOneWriteScope } from '../reading/trace/actions.js';
 import { PhpCode } from '../reading/trace/code.js';
 import { findOutboxCalls } from '../reading/trace/regions.js';
 import { listTransportNames } from '../reading/trace/routing.js';
@@ -62,7 +62,7 @@ function unwrapScope(scope: Located, fn: PhpNode): readonly Edit[] | null {
   const body = closure?.type === 'anonymous_function' ? fieldOf(closure, 'body') : undefined;
   const target = node.parent?.type === 'assignment_expression' ? fieldOf(node.parent, 'left') : undefined;
   const statement = target === undefined ? node.parent : node.parent?.parent;
-  if (closure === undefined || body === undefined || !statement?.type.endsWith('_statement') || !isDefaultScope(scope))
+  if (closure === undefined || body === undefined || !statement?.type.endsWith('_statement') || !isOneWriteScope(scope))
     return null;
   const statements = bodyOf(closure);
   const handBack = handBackResult({ file, node: statement }, statements, { target, fn });

@@ -1,5 +1,5 @@
 /**
- * Finds for each publish the writes that it announces, and the statements that its default scope goes around. The scope
+ * Finds for each publish the writes that it announces, and the statements that its scope of one write goes around. The scope
  * holds its last write uncommitted until the message is stored.
  */
 import { MAILER, type Finding, type Write } from '../../../core/finding.js';

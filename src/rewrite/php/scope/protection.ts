@@ -1,5 +1,5 @@
 /**
- * Works out what a crash leaves of a handler's work, given where its default scopes commit. `all-writes`: the writes with
+ * Works out what a crash leaves of a handler's work, given where its scopes of one write commit. `all-writes`: the writes with
  * their message, or neither. `last-write`: that holds only from the last write on. `gap`: the write commits before the
  * message is stored, so a crash in between loses the message.
  */

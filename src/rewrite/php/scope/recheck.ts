@@ -1,5 +1,5 @@
 /**
- * Checks the default scopes of a rewritten handler against what its code does now. PHP cannot delay its output, so each
+ * Checks the scopes of one write of a rewritten handler against what its code does now. PHP cannot delay its output, so each
  * outside call that a new rewrite would commit before needs its `commitSoFar()`.
  */
 import { analyseState } from '../../../analysis/recent.js';
@@ -42,7 +42,7 @@ type PlannedScope = WrittenScope & Commits;
 const OUTSIDE_CALLS = /^(?:external|library|publish|lock|unlock|cache-read)$/;
 
 /**
- * Returns the faults of the default scopes in some files, if each stated `stated` or else what it does. If the files have
+ * Returns the faults of the scopes of one write in some files, if each stated `stated` or else what it does. If the files have
  * any scopes, this analyses the project once more.
  */
 export function recheckPhpScopes(

@@ -1,4 +1,4 @@
-/** Reads the options of a default scope that stands in the code. */
+/** Reads the options of a scope of one write that stands in the code. */
 import type { Protection } from '../../../core/outcome.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { argumentsOf, nameOf, type Located } from '../reading/source/nodes.js';

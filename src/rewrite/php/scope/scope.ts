@@ -92,11 +92,11 @@ import { listDelayed, planWaiting } from './waiting.js';
 import { toHandlerPlan, hasUntracedWrites } from '../rules/handler-plan.js';
 
 /**
- * Puts default scopes around the last writes and the publishes of a handler. It traces the handler, chooses the regions
+ * Puts scopes of one write around the last writes and the publishes of a handler. It traces the handler, chooses the regions
  * and their commits, works out the protection, and then checks and renders each scope. With `isAnswered`, the
  * answer `harmless` has been applied, and what remains of a gap is only stated.
  */
-export function planDefaultScope(
+export function planOneWriteScope(
   plan: Plan,
   findings: HandlerFindings,
   method: ScopeMethod = 'dualPublish',
@@ -151,14 +151,14 @@ export function planDefaultScope(
   // Calls that are declared harmless are no barriers, so plan again.
   if (isHarmless(answer) && !isAnswered && declarable.flat().length > 0) {
     for (const call of declarable.flat()) verdict.answered[harmlessId(call)] = answer;
-    return planDefaultScope(plan, findings, method, true);
+    return planOneWriteScope(plan, findings, method, true);
   }
   const move = asksAboutGap && !isAnswered && !waits ? planPublishFirst(survey, protections) : null;
   if (answer === PUBLISH_FIRST && move !== null && typeof move !== 'string') return toMoveResult(gapId, move);
 
   // Check each scope, and write its edits.
   const scopes = planned.map(({ region, captures, commits: own }) => {
-    const scope = checkDefaultScope(survey, handler, own, { ...calls, method, steps: whole.steps, barriers, waits });
+    const scope = checkOneWriteScope(survey, handler, own, { ...calls, method, steps: whole.steps, barriers, waits });
     const points = own.statements.map((statement) => ({ statement, side: 'before' as const }));
     const inScope = protections.filter(({ pairing }) => own.pairings.includes(pairing));
     const stated = inScope.length === 0 ? protection : findWeakest(inScope).protection;
@@ -225,7 +225,7 @@ function withUntracedWrites(
   );
 }
 
-type DefaultScope = ScopeOptions & StoredCalls;
+type OneWriteScope = ScopeOptions & StoredCalls;
 
 interface HandlerCalls extends StoredCalls {
   readonly method: ScopeMethod;
@@ -237,7 +237,7 @@ interface HandlerCalls extends StoredCalls {
 }
 
 /** Applies the rules that still hold where nothing is rolled back or moved, and returns the scope's options. */
-function checkDefaultScope(survey: ScopePlan, handler: Located, commits: Commits, calls: HandlerCalls): DefaultScope {
+function checkOneWriteScope(survey: ScopePlan, handler: Located, commits: Commits, calls: HandlerCalls): OneWriteScope {
   const { code, verdict } = survey;
   const { region, pairings } = commits;
   const findings = survey.findings.filter(

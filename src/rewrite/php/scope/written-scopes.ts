@@ -1,10 +1,10 @@
-/** Reads the default scopes that stand in the code, and takes them out of it, so that their handlers can be planned again. */
+/** Reads the scopes of one write that stand in the code, and takes them out of it, so that their handlers can be planned again. */
 import type { Span } from '../../../core/place.js';
 import { parsePhp } from '../../../frontends/php/parse.js';
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import type { Change } from '../../../workspace/sink.js';
 import { argumentValues, isClosure, spanOf } from '../reading/source/nodes.js';
-import { isDefaultScope } from '../reading/trace/actions.js';
+import { isOneWriteScope } from '../reading/trace/actions.js';
 import { findOutboxCalls } from '../reading/trace/regions.js';
 import { readScopeOptions, type WrittenOptions } from './scope-options.js';
 
@@ -19,7 +19,7 @@ export function findWrittenScopes(path: string, text: string): readonly WrittenS
     (node): WrittenScope | [] => {
       const closure = argumentValues(node).find(isClosure);
       const receiver = sourceOf(file, fieldOf(node, 'object'));
-      if (closure === undefined || !isDefaultScope({ file, node }) || !/outbox/i.test(receiver)) return [];
+      if (closure === undefined || !isOneWriteScope({ file, node }) || !/outbox/i.test(receiver)) return [];
       return {
         call: spanOf({ file, node }),
         closure: spanOf({ file, node: closure }),

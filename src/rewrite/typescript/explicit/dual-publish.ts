@@ -9,7 +9,7 @@
  *   });
  *   await placed.send();
  *
- * It is planned from the same steps as a default scope, and shares its captures, routes, stored calls and recovery. The
+ * It is planned from the same steps as a scope of one write, and shares its captures, routes, stored calls and recovery. The
  * first rule that does not hold throws its refusal.
  */
 import { transactionsOf, type Finding } from '../../../core/finding.js';
@@ -111,7 +111,7 @@ export function traceHandler(code: Code, fn: FunctionNode, findings: HandlerFind
   if (!all.some(hasAnchor))
     refuse('publish-not-found', `The write and the publish of '${handler.name}' are not statements of its body.`);
   const [traced, verdict] = [new Verdict(code.context.answers), new Verdict(code.context.answers)];
-  const tracer = new Tracer(code, findings, traced).forDefaultScope(new Budget()).followingSessions();
+  const tracer = new Tracer(code, findings, traced).forOneWriteScope(new Budget()).followingSessions();
   const steps = tracer.trace(rootFrame(fn, statements));
   const hidden = traced.reasons.find((reason) => traced.hidesWork(reason));
   if (hidden !== undefined) refuse('write-in-closure', hidden.message);

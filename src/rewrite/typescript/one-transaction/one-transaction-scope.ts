@@ -1,5 +1,5 @@
 /**
- * Plans the scope that holds all writes of a handler in one transaction. Unlike the default default scope, it rolls the
+ * Plans the scope that holds all writes of a handler in one transaction. Unlike a scope of one write, it rolls the
  * writes back after an error, and sends messages only after the commit. It is used for `--answer gap=close`, and for a
  * message that precedes its writes.
  *

@@ -1,7 +1,7 @@
 /**
  * Finds the `catch` blocks and rejection callbacks that receive the error of a step, and classifies them.
  *
- * A default scope may make a send later than the code did, so that its error misses a `catch`. That is harmless if the
+ * A scope of one write may make a send later than the code did, so that its error misses a `catch`. That is harmless if the
  * `catch` only logs or rethrows.
  */
 import { ts } from '../../../core/typescript.js';

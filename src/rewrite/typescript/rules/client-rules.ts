@@ -114,7 +114,7 @@ function checkSetup(
       setup.isOfPool ? 'database-unsupported' : 'hook',
       `${describe(used)} ${setup.fault}. ${setup.advice}`,
     );
-  // A default scope does not see a query over HTTP, and reports that it saw no write.
+  // A scope of one write does not see a query over HTTP, and reports that it saw no write.
   else if (!isComplete && !(isDefault && setup.kind === 'http-driver' && !places.some(isJoinedAt)))
     verdict.decide({
       id: questionId(setup.kind, code.context.service.name, clientNamesOf(queries).join('+').replaceAll('this.', '')),

@@ -11,13 +11,13 @@ import { isTestFile, type Project } from '../../../editing/project.js';
 import type { Code } from '../reading/code/code.js';
 import { findEventOf, isEventCall } from '../reading/code/event-syntax.js';
 import { isInSources } from '../reading/code/sources.js';
-import { isDefaultScope } from '../reading/code/scope-syntax.js';
+import { isOneWriteScope } from '../reading/code/scope-syntax.js';
 
 /** Buses that have headers, attributes or job options in every message. */
 const WITH_HEADERS =
   /^(?:kafkajs|node-rdkafka|amqplib|amqp-connection-manager|golevelup-rabbitmq|bullmq|aws-s[qn]s|nats|azure-service-bus|google-pubsub)$/;
 
-/** True if a default scope (the default rewrite) may put the id into this message's body, because the call offers no headers. */
+/** True if a scope of one write (the default rewrite) may put the id into this message's body, because the call offers no headers. */
 export function hasIdInBody(project: Project, { bus, span }: Pick<Publish, 'bus' | 'span'>): boolean {
   const text = project.source(span.file)?.text.slice(span.start, span.end) ?? '';
   // A stream entry has fields, which can hold the id. Other Redis messages have only a body.
@@ -68,12 +68,12 @@ export function needsIdInBody(code: Code, findings: readonly Finding[]): boolean
 /** True if a rewritten handler's message may carry its id only outside the body, such as in a header. */
 export function mayHaveIdOnlyInHeader(project: Project, finding: Finding): boolean {
   const { publish, stage } = finding;
-  if (stage === 'legacy' || !isInDefaultScope(project, finding)) return false;
+  if (stage === 'legacy' || !isInOneWriteScope(project, finding)) return false;
   return publish.bus === 'nest-clientproxy' || !hasIdInBody(project, publish);
 }
 
-/** True if the innermost scope around the publish is a default scope or an event's `store`, without `idInBody`. */
-function isInDefaultScope(project: Project, { publish }: Finding): boolean {
+/** True if the innermost scope around the publish is a scope of one write or an event's `store`, without `idInBody`. */
+function isInOneWriteScope(project: Project, { publish }: Finding): boolean {
   const scopes = [...publish.path, publish].flatMap(({ span }) => {
     const source = project.source(span.file);
     if (source === null) return [];
@@ -85,7 +85,7 @@ function isInDefaultScope(project: Project, { publish }: Finding): boolean {
   });
   const hasOption = ({ arguments: [, options] }: ts.CallExpression): boolean =>
     /^\{[^]*\bidInBody: true\b/.test(options?.getText() ?? '');
-  return scopes.slice(-1).some((scope) => (isEventCall(scope) || isDefaultScope(scope)) && !hasOption(scope));
+  return scopes.slice(-1).some((scope) => (isEventCall(scope) || isOneWriteScope(scope)) && !hasOption(scope));
 }
 
 /** Returns the node if it is a call that opens a scope, or such a call among a method's decorators. */

@@ -1,5 +1,5 @@
 /**
- * Turns the plan of one default scope into edits, checks its sends, and builds the options of its call.
+ * Turns the plan of one scope of one write into edits, checks its sends, and builds the options of its call.
  *
  * The edits are the `commitSoFar()` calls, the calls that are deferred until after the commit, and a `capture` around
  * each publish, which stores the message before it is sent:
@@ -64,7 +64,7 @@ import { writeStoredCall, hasFallback } from '../sending/stored-call-edits.js';
 import { findFirstStatement } from './unheld-branches.js';
 import { listCalls, runsHiddenQueries } from '../rules/waits.js';
 
-export interface DefaultScope extends Spelling {
+export interface OneWriteScope extends Spelling {
   readonly events: readonly ScopeEvent[];
   readonly failedSend: FailedSend;
   readonly options: readonly RecordedOption[];
@@ -74,7 +74,7 @@ export interface DefaultScope extends Spelling {
 const IN_TRANSACTION: FailedSend = { option: 'withdraw: true', cause: 'it rolls your transaction back.' };
 
 /** Adds the edits inside one scope: its commits, its deferred calls and the captures of its sends. */
-export function writeScope(state: ScopeState, part: Part): DefaultScope {
+export function writeScope(state: ScopeState, part: Part): OneWriteScope {
   const { draft, findings } = part;
   const { edits, verdict, region } = state;
   const { commits, isInOuterTransaction, notice } = draft;

@@ -1,5 +1,5 @@
 /**
- * Finds the barriers of a default scope: the steps at which a held write commits, or may. It plans a `commitSoFar()`
+ * Finds the barriers of a scope of one write: the steps at which a held write commits, or may. It plans a `commitSoFar()`
  * before output such as a file, and where a call would overtake a send. commits-first.ts adds those for other calls.
  *
  *   channel.publish('orders', 'placed', body);  // is made after the commit

@@ -1,5 +1,5 @@
 /**
- * Works out what a default scope around one region would do, without editing anything.
+ * Works out what a scope of one write around one region would do, without editing anything.
  *
  * regions.ts tries several regions, which begin at different writes, and compares their drafts. A draft is made by
  * tracing the region, and then planning its sends, its commits and the protection that results. Traces and plans are
@@ -232,7 +232,7 @@ function traceNewRegion(
   const tracers: Tracer[] = [];
   const budget = getBudget(code, fn);
   const steps = traceRegion(() => {
-    const tracer = new Tracer(code, findings, traced).forDefaultScope(budget);
+    const tracer = new Tracer(code, findings, traced).forOneWriteScope(budget);
     tracers.push(tracer);
     return tracer;
   }, region);

@@ -5,7 +5,7 @@
  *     await albums.delete(id);
  *     await search.add('forget', { id });
  *
- * An early publish stays outside the default scopes. If it cannot, the handler needs one transaction and its owner's word.
+ * An early publish stays outside the scopes of one write. If it cannot, the handler needs one transaction and its owner's word.
  */
 import type { Finding, Write } from '../../../core/finding.js';
 import { adviseAnswer } from '../../../core/note.js';

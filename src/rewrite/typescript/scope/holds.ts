@@ -1,4 +1,4 @@
-/** Tells which writes a default scope still holds at a step, and what the planner knows of an outside call there. */
+/** Tells which writes a scope of one write still holds at a step, and what the planner knows of an outside call there. */
 import { isOutsideClient, networkPackages, unansweredPackages } from '../../../adapters/outside-effects.js';
 import { ts } from '../../../core/typescript.js';
 import { isAsync, isInside } from '../../../editing/ast.js';

@@ -1,5 +1,5 @@
 /**
- * Marks the calls that a default scope awaits while it holds a write: the reads of a cache, and the calls that the user has
+ * Marks the calls that a scope of one write awaits while it holds a write: the reads of a cache, and the calls that the user has
  * declared harmless.
  *
  *     await db('orders').insert(order);

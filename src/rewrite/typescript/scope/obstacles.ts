@@ -88,7 +88,7 @@ function findObstacle({ state, sends, commits: { stuck, writes }, coverage, trac
   if (elsewhere !== undefined && !coverage.hasLastWrites)
     return `'${elsewhere.operation}' (${elsewhere.file}:${elsewhere.line}) goes to another store than the outbox's.`;
   const unsupported = traced.reasons.filter(({ code }) => code === 'query-unsupported').map(({ message }) => message);
-  // On MongoDB, the tracer says that of any transaction, which a default scope does hold.
+  // On MongoDB, the tracer says that of any transaction, which a scope of one write does hold.
   const unheld = (state.code.context.service.database === 'mongodb' ? [] : unclear).find(
     (call) =>
       unsupported.some((message) => message.includes(describe(call.node))) &&

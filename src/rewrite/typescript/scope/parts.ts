@@ -1,5 +1,5 @@
 /**
- * Divides a handler into default scopes, called parts. Each finding (a publish with its writes) goes into one of them:
+ * Divides a handler into scopes of one write, called parts. Each finding (a publish with its writes) goes into one of them:
  *
  *   await save(a); await publish(a);  // first part
  *   await save(b); await publish(b);  // second part

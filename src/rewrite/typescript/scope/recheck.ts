@@ -1,5 +1,5 @@
 /**
- * Checks the default scopes of a rewritten handler against what its code does now.
+ * Checks the scopes of one write of a rewritten handler against what its code does now.
  *
  * A call that the code awaits commits early, which may leave a gap. One that nothing awaits can tell of an uncommitted
  * write, since held output is only a safety net.

@@ -1,4 +1,4 @@
-/** Records what the default scopes of a handler do for each message. */
+/** Records what the scopes of one write of a handler do for each message. */
 import { formatCode, type CitedCode } from '../../../core/cited-code.js';
 import type { Finding } from '../../../core/finding.js';
 import type { Protection } from '../../../core/outcome.js';

@@ -1,5 +1,5 @@
 /**
- * Chooses the region of one default scope: the statements that the scope wraps.
+ * Chooses the region of one scope of one write: the statements that the scope wraps.
  *
  * It begins at the last write before
  * the publish, and moves back only while some path to a publish has no write in the region. If no write can be held (kept

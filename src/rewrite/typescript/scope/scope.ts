@@ -46,10 +46,10 @@ import { widenToMethod } from './whole-method.js';
 import { findWriteConcernNotes } from './write-concerns.js';
 
 /**
- * Plans the default scopes of a handler. `gapId` is the id of the question that it asks if they leave a gap, or null if
+ * Plans the scopes of one write of a handler. `gapId` is the id of the question that it asks if they leave a gap, or null if
  * that has been answered, and what remains of the gap is only stated.
  */
-export function planDefaultScope(
+export function planOneWriteScope(
   code: Code,
   fn: FunctionNode,
   findings: HandlerFindings,
@@ -86,7 +86,7 @@ export function planDefaultScope(
     // The answer is also taken where it is not offered, since the owner may know better.
     const declared = [...gaps, ...stuck].flatMap((gap) => gap.declarable);
     if (isHarmless(answer) && declared.length > 0)
-      return planDefaultScope(withDeclarations(code, declared, answer), fn, findings, null);
+      return planOneWriteScope(withDeclarations(code, declared, answer), fn, findings, null);
     const declarable = [...[...gaps, ...stuck].map(listOfferedCalls), ...(staysBlocked ? [[]] : [])];
     const move = staysBlocked ? CANNOT_MOVE.noCall : planPublishFirst(fn, gaps);
     if (answer === PUBLISH_FIRST && typeof move !== 'string') return toMoveResult(gapId, move);

@@ -1,4 +1,4 @@
-/** Writes a default scope's call: `dualPublish(route, …)`. */
+/** Writes a scope of one write's call: `dualPublish(route, …)`. */
 import { renderSendOption } from '../writing/capture/routes.js';
 import { fileOf } from '../reading/code/steps.js';
 import type { FinishedScope } from '../writing/edits/finish.js';

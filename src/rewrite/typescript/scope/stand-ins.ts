@@ -1,5 +1,5 @@
 /**
- * Checks that a handler with a default scope can move on to outbox-only.
+ * Checks that a handler with a scope of one write can move on to outbox-only.
  *
  * At that stage the handler no longer sends, so a publish returns a stand-in for the broker's answer. Code that needs
  * the real one, such as `(await queue.add(…)).finished()`, would break.
@@ -15,7 +15,7 @@ import { isPublish } from '../reading/code/steps.js';
 import { ScopeEdits, type ScopeState } from '../writing/edits/scope-edits.js';
 import { Tracer } from '../reading/trace/tracer.js';
 
-/** Returns the refusals, questions and notes for the move. They are empty if the handler has no default scope. */
+/** Returns the refusals, questions and notes for the move. They are empty if the handler has no scope of one write. */
 export function checkStandIns(findings: HandlerFindings, context: CodemodContext): Verdict {
   const verdict = new Verdict(context.answers);
   const code = new Code(context, true);

@@ -6,7 +6,7 @@ import type { HandlerFindings } from '../../engine/codemod.js';
 import { describeUseless } from '../../engine/questions/protection.js';
 import type { Verdict } from '../../engine/verdict.js';
 import { describe, isUnder, isWrite, levelsOf, rangeOf, type PublishStep } from '../reading/code/steps.js';
-import type { DefaultScope } from './capture.js';
+import type { OneWriteScope } from './capture.js';
 import { hasOuterTransaction } from './draft.js';
 import { isGapByPrecaution } from './obstacles.js';
 import type { Part } from './regions.js';
@@ -17,7 +17,7 @@ import type { Part } from './regions.js';
  */
 export function refuseUseless(
   parts: readonly Part[],
-  scopes: readonly DefaultScope[],
+  scopes: readonly OneWriteScope[],
   cause: string | null,
   verdict: Verdict,
 ): void {

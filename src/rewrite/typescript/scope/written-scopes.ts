@@ -1,11 +1,11 @@
-/** Reads a default scope that stands in the code: its options, and the steps that its work runs today. */
+/** Reads a scope of one write that stands in the code: its options, and the steps that its work runs today. */
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { callsIn, isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import type { Code } from '../reading/code/code.js';
-import { findScopeDecorator, isDefaultScope, isScopeCall, findScopeOption } from '../reading/code/scope-syntax.js';
+import { findScopeDecorator, isOneWriteScope, isScopeCall, findScopeOption } from '../reading/code/scope-syntax.js';
 import {
   isPublish,
   isStoredCall,
@@ -32,11 +32,11 @@ export interface WrittenScope {
   readonly findings: HandlerFindings;
 }
 
-/** Returns the default scopes of a handler that store a message of its findings. */
+/** Returns the scopes of one write of a handler that store a message of its findings. */
 export function findWrittenScopes(fn: FunctionNode, all: HandlerFindings): readonly WrittenScope[] {
   const decorator = findScopeDecorator(fn);
   const calls = decorator === null ? callsIn(fn).filter(isScopeCall) : [decorator];
-  return calls.filter(isDefaultScope).flatMap((call): WrittenScope | [] => {
+  return calls.filter(isOneWriteScope).flatMap((call): WrittenScope | [] => {
     const work = call === decorator ? fn : call.arguments.at(-1);
     if (work === undefined || !isFunctionNode(work)) return [];
     const [first, ...rest] = all.filter(({ publish }) =>
@@ -65,7 +65,7 @@ export function traceWrittenScope(
   const option = readOption(scope, 'inTransaction');
   const isInTransaction = option === 'true' || (option === 'false' && readOption(scope, 'withdraw') !== null);
   const root = { parent: null, site: null, kind: 'root', fn: work, statements, isInTransaction } as const;
-  const tracer = new Tracer(code, findings, verdict).forDefaultScope().listingCommits();
+  const tracer = new Tracer(code, findings, verdict).forOneWriteScope().listingCommits();
   const state: ScopeState = {
     code,
     subject: findings[0].handler,

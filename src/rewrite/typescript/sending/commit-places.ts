@@ -1,5 +1,5 @@
 /**
- * Finds the statement before which a default scope inserts `await commitSoFar()`:
+ * Finds the statement before which a scope of one write inserts `await commitSoFar()`:
  *
  *   await orders.insert(order);    // open work: a write or a send that the commit has to complete
  *   await commitSoFar();           // inserted

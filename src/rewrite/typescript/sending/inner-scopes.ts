@@ -1,12 +1,12 @@
 /**
- * A helper that has a default scope is planned as if it had none, because the runtime lets the caller's scope decide. So
+ * A helper that has a scope of one write is planned as if it had none, because the runtime lets the caller's scope decide. So
  * the order of their rewrites does not matter. This file has the exceptions.
  */
 import type { ts } from '../../../core/typescript.js';
 import { serviceOf } from '../../../workspace/services.js';
 import { findResultUses } from '../writing/capture/result-rules.js';
 import type { Code } from '../reading/code/code.js';
-import { findFrameScope, findScopeOption, isDefaultScope } from '../reading/code/scope-syntax.js';
+import { findFrameScope, findScopeOption, isOneWriteScope } from '../reading/code/scope-syntax.js';
 import { fileOf, isInFrame, levelsOf, type Level, type PublishStep, type TraceFrame } from '../reading/code/steps.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { flowOf } from '../reading/trace/flow.js';
@@ -20,7 +20,7 @@ export function listInnerScopes(step: Level): readonly ts.CallExpression[] {
 /** True if a step runs in a scope that its caller has no say in: one of one transaction, or of another service. */
 export function isInSeparateScope({ context: { service, services } }: Code, step: Level): boolean {
   return listInnerScopes(step).some(
-    (scope) => !isDefaultScope(scope) || (serviceOf(services, fileOf(scope)) ?? service).root !== service.root,
+    (scope) => !isOneWriteScope(scope) || (serviceOf(services, fileOf(scope)) ?? service).root !== service.root,
   );
 }
 

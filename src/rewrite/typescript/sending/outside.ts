@@ -13,7 +13,7 @@ import { mayGuess } from '../../engine/guesses.js';
 import { effectsOf, isCallOnLocalValue } from '../reading/calls/outside-effects.js';
 import { findChain, isInvocation } from '../reading/code/chains.js';
 import type { Code } from '../reading/code/code.js';
-import { isDefaultScope, findFrameScope } from '../reading/code/scope-syntax.js';
+import { isOneWriteScope, findFrameScope } from '../reading/code/scope-syntax.js';
 import { findInSources, oncePerService } from '../reading/code/sources.js';
 import {
   isPublish,
@@ -49,7 +49,7 @@ import type { Wait } from '../rules/waits.js';
 
 /**
  * Returns the steps with those added that a trace does not list: the release of a lock, a change to a cache in memory, and a
- * scope that is no default scope. A read becomes an outside call if it goes through another data layer, if its client may time it out,
+ * scope that is no scope of one write. A read becomes an outside call if it goes through another data layer, if its client may time it out,
  * if it would miss the writes of other replicas, if it opens a MongoDB cursor on the write, or if it runs a hook that reaches outside.
  */
 export function withSharedState(state: PlanState): readonly TraceStep[] {
@@ -177,10 +177,10 @@ function endsFirst(step: TraceStep, level: Level): boolean {
   return one !== undefined && other !== undefined && one.node.end <= other.node.end;
 }
 
-/** True for a scope inside the region that is no default scope. */
+/** True for a scope inside the region that is no scope of one write. */
 function isOneTransactionScope(frame: TraceFrame): boolean {
   const scope = findFrameScope(frame);
-  return scope !== null && !isDefaultScope(scope);
+  return scope !== null && !isOneWriteScope(scope);
 }
 
 /**

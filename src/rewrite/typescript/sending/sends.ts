@@ -1,6 +1,6 @@
 /**
  * Describes each publish of a region as a `Send`: whether it is inside a transaction, whether the code waits for it, and
- * which statements belong to it. The rest of the default scope plans with these facts.
+ * which statements belong to it. The rest of the scope of one write plans with these facts.
  *
  * - A block is a publish with its set-up, such as `await producer.connect()`. They run together after the commit.
  * - A stand-in is what the code gets in place of the broker's answer.

@@ -3,7 +3,7 @@ import type { Subscriber } from '../../../core/finding.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { refuse } from '../../engine/refusal.js';
 import { Code } from '../reading/code/code.js';
-import { findScopeDecorator, isDefaultScope } from '../reading/code/scope-syntax.js';
+import { findScopeDecorator, isOneWriteScope } from '../reading/code/scope-syntax.js';
 
 export function guardSubscriber(subscriber: Subscriber, context: CodemodContext, isClaim = false): void {
   const { file, name, line } = subscriber;
@@ -26,8 +26,8 @@ export function guardSubscriber(subscriber: Subscriber, context: CodemodContext,
     );
   const fn = new Code(context).functionAt(subscriber.span);
   const decorator = fn === null ? null : findScopeDecorator(fn);
-  // A default scope rolls nothing back, so a claim can stand inside it.
-  const isDefault = decorator !== null && isDefaultScope(decorator);
+  // A scope of one write rolls nothing back, so a claim can stand inside it.
+  const isDefault = decorator !== null && isOneWriteScope(decorator);
   if (decorator !== null && context.idempotent === null && !(isClaim && isDefault))
     refuse(
       'subscriber-shape',

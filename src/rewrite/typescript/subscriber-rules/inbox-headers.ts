@@ -2,7 +2,7 @@
  * Checks whether a subscriber's `withInbox` or `skipDuplicates` can read a message's id from a header, an
  * attribute or a job's options.
  *
- * A default scope sends the id there, and leaves the body alone. An inbox that is given only the parsed body would find
+ * A scope of one write sends the id there, and leaves the body alone. An inbox that is given only the parsed body would find
  * no id, and could not drop a duplicate.
  */
 import type { ServiceConfig } from '../../../core/config.js';

@@ -1,5 +1,5 @@
 // Intercepts a handler's call to its broker client, turns it into outbox rows, and delays the send until they are
-// committed. For a scope of one write, it passes the call to `quiet-publish`.
+// committed. For a scope of one write, it passes the call to `one-write-publish`.
 
 import { findRunningCall, storedCalls } from '../../brokers/call/running-call.js';
 import { expectCall, watchResult, watchSend } from '../../brokers/direct-publish.js';
@@ -18,13 +18,13 @@ import type { PublisherCall } from '../sends/recovered-send.js';
 import { findRecovery } from '../sends/recovery-link.js';
 import { findUnscoped, frames } from '../state/frames.js';
 import type { SendMode } from '../state/options.js';
-import { findQuiet, isQuiet, nameOf } from '../state/scope.js';
+import { findOneWrite, isQuiet, nameOf } from '../state/scope.js';
 import type { Frame } from '../state/scope.js';
 import { shareFunctions, runWithSharedFunctions } from '../state/shared-functions.js';
 import { findScopes } from './scope-link.js';
 import { previewRows, withOwnIds } from './unstored-call.js';
 import { warnOfMissingId, warnOfSharedId } from './id-warnings.js';
-import { publishQuietly } from './quiet-publish.js';
+import { publishInOneWrite } from './one-write-publish.js';
 import { modeOf, readRows } from './read-rows.js';
 import type { Call, ReadRows, Send } from './read-rows.js';
 import { mustRunInPlace, prepareStoredCall, sendInStoredCall } from './stored-call.js';
@@ -130,7 +130,7 @@ export function sendAs<T>(
     const options = { ...frame.options, recover: false, withdraw: true };
     return isQuiet(frame.scope) ? frames.run({ ...frame, options, parent: frame }, call) : call();
   }
-  const messagesBefore = findQuiet(frame.scope)?.messageCount ?? 0;
+  const messagesBefore = findOneWrite(frame.scope)?.messageCount ?? 0;
   if (send === 'parallel') return frames.run({ messagesBefore, ...frame, group: {}, parent: frame }, call);
   const events = ownRoutes.length > 0 ? ownRoutes : frame.options.events;
   const start = send === 'unawaited' ? { messagesBefore } : {};
@@ -207,7 +207,7 @@ function publishTraced(
     // A function that a test has stubbed must not run.
     if (!isMocked && send === sendWritten) for (const row of rows) onTraced?.(row);
   };
-  if (isQuiet(frame.scope)) return sendQuietly(frame, bus, call, sendTraced, link);
+  if (isQuiet(frame.scope)) return sendInOneWrite(frame, bus, call, sendTraced, link);
   const before = frame.scope.deferred.length;
   const result = defer(frame, bus, call, sendTraced);
   traced.link(frame.scope.deferred.slice(before).flatMap(({ rows }) => rows));
@@ -215,12 +215,12 @@ function publishTraced(
 }
 
 function defer(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
-  if (isQuiet(frame.scope)) return sendQuietly(frame, bus, call, send);
+  if (isQuiet(frame.scope)) return sendInOneWrite(frame, bus, call, send);
   const scopes = findScopes();
   return scopes === null ? send(call.args) : scopes.defer(frame, bus, call, send);
 }
 
-function sendQuietly(
+function sendInOneWrite(
   frame: Frame,
   bus: Bus,
   call: Call,
@@ -237,5 +237,5 @@ function sendQuietly(
     return found;
   };
   const type = options.events.find(({ transport }) => transport === bus.transport)?.type ?? '';
-  return publishQuietly({ frame, bus, call, send, read, mode: modeOf(options, type) });
+  return publishInOneWrite({ frame, bus, call, send, read, mode: modeOf(options, type) });
 }

@@ -13,7 +13,7 @@ import type { Recipient } from '../sends/delete-rows.js';
 import { isNoted, traceCommit, watchOutcome } from '../state/deferred.js';
 import { outside } from '../state/frames.js';
 import { announceStore } from '../state/join-link.js';
-import type { Deferred, QuietMessage } from '../state/scope.js';
+import type { Deferred, OneWriteMessage } from '../state/scope.js';
 
 /** The operations on the stored rows of some messages. */
 export interface Stored {
@@ -34,11 +34,11 @@ interface Failure {
 }
 
 /** Makes the sends of a scope of one write, in order. */
-export class QuietSends {
+export class OneWriteSends {
   /** Resolves when the sends so far are made, and the deferred ones are answered. Null if there are none. */
   made: Promise<void> | null = null;
   /** The messages with committed rows, until the handler takes them to wait for their marks. */
-  readonly committed: QuietMessage[] = [];
+  readonly committed: OneWriteMessage[] = [];
   /** The error of a send whose caller got a placeholder. It is kept until it is thrown to the handler. */
   private failure: Failure | null = null;
   /** What an unawaited call of `afterCommit` has thrown at once. In its place, that would have reached the handler's caller. */
@@ -47,19 +47,19 @@ export class QuietSends {
   count = 0;
   /** Resolves when the sends that have failed so far are in their backlogs. Null if there are none. */
   queued: Promise<unknown> | null = null;
-  private readonly recovered = new WeakMap<QuietMessage, RecoveredSend>();
+  private readonly recovered = new WeakMap<OneWriteMessage, RecoveredSend>();
   /** The names of the backlogs that this scope has added to. */
   private readonly backlogs = new Set<string>();
-  private readonly positions = new WeakMap<QuietMessage, number>();
+  private readonly positions = new WeakMap<OneWriteMessage, number>();
 
   /** Records that the code has published a message. */
-  number(message: QuietMessage): void {
+  number(message: OneWriteMessage): void {
     this.positions.set(message, this.count);
     if (message.isCall !== true || message.mode !== 'unawaited') this.count += 1;
   }
 
   /** `stored` is null if the messages have no rows in the database: then they are sent at either stage. */
-  add(messages: readonly QuietMessage[], stored: Stored | null): void {
+  add(messages: readonly OneWriteMessage[], stored: Stored | null): void {
     if (messages.length === 0) return;
     if (stored !== null) for (const message of messages) if (isNoted(message)) holdRows(message.rows);
     if (stored?.run !== undefined) for (const message of messages) this.committed.push(message);
@@ -80,7 +80,7 @@ export class QuietSends {
     return this.failure !== null;
   }
 
-  private follow(message: QuietMessage, send: RecoveredSend): void {
+  private follow(message: OneWriteMessage, send: RecoveredSend): void {
     this.recovered.set(message, send);
     send.onQueued = () => {
       this.backlogs.add(send.backlog.name);
@@ -102,7 +102,7 @@ export class QuietSends {
   }
 
   private async sendAll(
-    messages: readonly QuietMessage[],
+    messages: readonly OneWriteMessage[],
     stored: Stored | null,
     asked: Promise<ReadonlySet<string>> | null,
   ): Promise<void> {
@@ -112,7 +112,7 @@ export class QuietSends {
     for (const { rows } of dropped) releaseRows(rows);
     if (stored !== null) announceStore();
     let failure: Failure | null = null;
-    const skipped: QuietMessage[] = [];
+    const skipped: OneWriteMessage[] = [];
     const parallel: Promise<void>[] = [];
     let group: object | undefined;
     for (const message of messages) {
@@ -152,7 +152,7 @@ export class QuietSends {
    * Appends a message to the backlog. The service's publishing code may reconnect only when a send fails, and recovery
    * uses its client. So that code gets recovery's last error.
    */
-  private async holdBack(message: QuietMessage, send: RecoveredSend): Promise<void> {
+  private async holdBack(message: OneWriteMessage, send: RecoveredSend): Promise<void> {
     await send.queueBehind();
     const outage = message.caller === undefined ? null : send.backlog.takeOutage();
     if (outage === null) return message.caller?.resolve();
@@ -165,7 +165,7 @@ export class QuietSends {
 
   /** Makes a send whose caller gets the outcome. */
   private start(
-    message: QuietMessage,
+    message: OneWriteMessage,
     stored: Stored | null,
     onSent = this.onSentOf(message, stored),
   ): Promise<void> | undefined {
@@ -182,7 +182,7 @@ export class QuietSends {
   }
 
   private async failAtOnce(
-    message: QuietMessage,
+    message: OneWriteMessage,
     stored: Stored | null,
     onSent: OnSent | undefined,
     error: unknown,
@@ -192,11 +192,11 @@ export class QuietSends {
     await this.fail(message, null, onSent, error);
   }
 
-  private async takesOver(message: QuietMessage, error: unknown): Promise<boolean> {
+  private async takesOver(message: OneWriteMessage, error: unknown): Promise<boolean> {
     return (await this.recovered.get(message)?.takesOver(error)) === true;
   }
 
-  private async send(message: QuietMessage, stored: Stored | null): Promise<void> {
+  private async send(message: OneWriteMessage, stored: Stored | null): Promise<void> {
     const delayed = new DelayedSend(message, (recipient) => withdrawFrom(stored, [message], recipient));
     const onSent = this.onSentOf(message, stored, () => delayed.noteFailure());
     const run = async (): Promise<void> => {
@@ -207,7 +207,7 @@ export class QuietSends {
     if (message.mode !== 'unawaited') await running;
   }
 
-  private call(message: QuietMessage, onSent: OnSent | undefined): unknown {
+  private call(message: OneWriteMessage, onSent: OnSent | undefined): unknown {
     try {
       return message.run(onSent);
     } catch (error) {
@@ -217,7 +217,7 @@ export class QuietSends {
   }
 
   private async fail(
-    message: QuietMessage,
+    message: OneWriteMessage,
     stored: Stored | null,
     onSent: OnSent | undefined,
     error: unknown,
@@ -236,7 +236,7 @@ export class QuietSends {
   }
 
   /** The original code would not have reached these messages. The first that the code awaits throws the error. */
-  private async skip(messages: readonly QuietMessage[], stored: Stored | null, failure: Failure): Promise<void> {
+  private async skip(messages: readonly OneWriteMessage[], stored: Stored | null, failure: Failure): Promise<void> {
     await withdrawFrom(stored, messages, failure.withdraws ? 'handler-before-send' : 'handler');
     for (const { caller, mode, rows } of messages) {
       releaseRows(rows);
@@ -248,7 +248,7 @@ export class QuietSends {
   }
 
   private onSentOf(
-    message: QuietMessage,
+    message: OneWriteMessage,
     stored: Stored | null,
     onFailure = (): Promise<void> | undefined => withdrawFrom(stored, [message], 'handler'),
   ): OnSent | undefined {
@@ -276,6 +276,10 @@ export class QuietSends {
   }
 }
 
-function withdrawFrom(stored: Stored | null, messages: readonly QuietMessage[], recipient: Recipient): Promise<void> {
+function withdrawFrom(
+  stored: Stored | null,
+  messages: readonly OneWriteMessage[],
+  recipient: Recipient,
+): Promise<void> {
   return withdraw(messages, recipient, (rows) => stored?.remove(rows.map(({ id }) => id)));
 }

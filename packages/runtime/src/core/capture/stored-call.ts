@@ -15,7 +15,7 @@ import { hashBody } from '../../message/body-hash.js';
 import type { TracedRow } from '../../prove/trace.js';
 import { reportStoreFailure } from '../../telemetry/scope-reports.js';
 import { outside } from '../state/frames.js';
-import { findQuiet, nameOf } from '../state/scope.js';
+import { findOneWrite, nameOf } from '../state/scope.js';
 import type { Frame } from '../state/scope.js';
 import { offerRepeat, traceSends } from './proved-calls.js';
 import type { Call, Send } from './read-rows.js';
@@ -80,7 +80,7 @@ function toJson(name: string, args: readonly unknown[]): string {
  * the open transaction, or a callback that the handler waits for. After the commit, it would be too late for either.
  */
 export function mustRunInPlace(frame: Frame, { name }: StoredCall, { args }: Call): boolean {
-  const isInTransaction = findQuiet(frame.scope)?.isInTransaction(frame) === true && frame.ahead === undefined;
+  const isInTransaction = findOneWrite(frame.scope)?.isInTransaction(frame) === true && frame.ahead === undefined;
   if (!isInTransaction && findCallback(args) === null) return false;
   try {
     packArguments(name, args);

@@ -3,11 +3,11 @@
 // listeners for stored messages, and the progress of `scope/join/join-check`, which tries the join before the first scope.
 import { processWide } from '../../common/process-wide.js';
 import { isQuiet } from './scope.js';
-import type { Quiet, Scope } from './scope.js';
+import type { OneWrite, Scope } from './scope.js';
 
 /** What `scope/join/activate` registers. */
 export interface Join {
-  createQuiet(scope: Scope): Quiet;
+  createQuiet(scope: Scope): OneWrite;
   /** Awaited when the work of a scope of one transaction has thrown, before the rollback. */
   afterError(scope: Scope): Promise<void>;
   /** Returns the joined pools that are open. */
@@ -51,8 +51,8 @@ export function findJoin(): Partial<Join> | null {
   return joins.isActive ? joins : null;
 }
 
-/** Like `findQuiet`, but makes the object if it is missing. Returns null if no pool is joined or registered. */
-export function quietOf(scope: Scope): Quiet | null {
+/** Like `findOneWrite`, but makes the object if it is missing. Returns null if no pool is joined or registered. */
+export function getOneWrite(scope: Scope): OneWrite | null {
   return isQuiet(scope) ? (scope.quiet.transaction ??= joins.createQuiet?.(scope) ?? null) : null;
 }
 

@@ -2,7 +2,7 @@
 import { nextTurn } from '../../common/real-timers.js';
 import { hasMethod } from '../../common/reflection.js';
 import { log } from '../../telemetry/logger.js';
-import { findQuiet } from './scope.js';
+import { findOneWrite } from './scope.js';
 import type { Frame, ScopeWithLevels } from './scope.js';
 
 /**
@@ -15,11 +15,12 @@ export async function runLevel<T>({ scope, options, parent, level }: Frame, work
   try {
     return await work();
   } finally {
-    const quietScope = findQuiet(scope);
-    if (parent === null && quietScope?.hasWriteWithoutMessage === true) await (quietScope.linger?.() ?? nextTurn());
+    const oneWriteScope = findOneWrite(scope);
+    if (parent === null && oneWriteScope?.hasWriteWithoutMessage === true)
+      await (oneWriteScope.linger?.() ?? nextTurn());
     // Work that is not awaited may be about to publish. The caller does not wait for it beyond the commit.
-    if (parent === null && pending.size > 0 && quietScope?.isUncommitted === true)
-      await Promise.race([Promise.allSettled(Array.from(pending)), quietScope.nextCommit()]);
+    if (parent === null && pending.size > 0 && oneWriteScope?.isUncommitted === true)
+      await Promise.race([Promise.allSettled(Array.from(pending)), oneWriteScope.nextCommit()]);
     quiet.running.splice(quiet.running.indexOf(options.idleMs), 1);
     quiet.hasReturned ||= parent === null;
     await leave(scope as ScopeWithLevels, level);
@@ -29,7 +30,7 @@ export async function runLevel<T>({ scope, options, parent, level }: Frame, work
 function leave(scope: ScopeWithLevels, level?: Frame['level']): Promise<void> | undefined {
   const { running, hasReturned } = scope.quiet;
   if (running.length === 0 && scope.pending.size === 0) scope.isOpen = false;
-  return findQuiet(scope)?.endLevel(hasReturned, level);
+  return findOneWrite(scope)?.endLevel(hasReturned, level);
 }
 
 /** Keeps the scope open until a promise has settled. Returns a new one, so that a rejection which nobody handles is still reported. */

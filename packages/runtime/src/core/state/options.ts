@@ -36,7 +36,7 @@ export interface CommonOptions {
 }
 
 /** The options that only a scope of one write has. */
-export interface QuietOptions {
+export interface OneWriteOptions {
   /**
    * Declares which writes commit together with a message, for all events or by type. The default is all writes. It
    * affects only reporting: unless it is `gap`, a message that is stored after its write has committed is logged and
@@ -80,19 +80,19 @@ export interface TransactionOptions {
 type Without<Options> = { readonly [Name in keyof Options]?: never };
 
 /** The options of `withOutbox` for a scope of one write, which needs a joined pool. */
-export interface QuietScopeOptions extends CommonOptions, QuietOptions, Without<TransactionOptions> {
+export interface QuietScopeOptions extends CommonOptions, OneWriteOptions, Without<TransactionOptions> {
   /** Nothing is rolled back, and each message is stored, committed and sent where the work publishes it. */
   readonly quiet: true;
 }
 
 /** The options of `withOutbox` for a scope of one transaction. */
-export interface TransactionScopeOptions extends CommonOptions, TransactionOptions, Without<QuietOptions> {
+export interface TransactionScopeOptions extends CommonOptions, TransactionOptions, Without<OneWriteOptions> {
   /** Leave it out for this kind of scope. */
   readonly quiet?: false;
 }
 
 /** The options of both kinds of scope together. It allows wrong combinations, so prefer the type of one kind. */
-export interface ScopeOptions extends CommonOptions, QuietOptions, TransactionOptions {
+export interface ScopeOptions extends CommonOptions, OneWriteOptions, TransactionOptions {
   /** Chooses the kind of scope. */
   readonly quiet?: boolean;
 }
@@ -101,7 +101,7 @@ export interface ScopeOptions extends CommonOptions, QuietOptions, TransactionOp
 export type IfDeclared<Given> = Given & (keyof ScopeOptions extends keyof Given ? unknown : never);
 
 /** The options of `dualPublish` and `storeOnly`, which open a scope of one write. */
-export interface HandlerOptions extends QuietOptions, Pick<CommonOptions, 'send' | 'idleMs'> {
+export interface HandlerOptions extends OneWriteOptions, Pick<CommonOptions, 'send' | 'idleMs'> {
   /** Also adds `eventId` to a JSON body where the message has headers. An inbox that reads only the body needs that. */
   readonly idInBody?: boolean;
 }

@@ -5,7 +5,7 @@ import { openFrame, outside, runIn, switchedOff } from './frames.js';
 import { isPoolJoined } from './join-link.js';
 import { runLevel } from './levels.js';
 import type { LevelOptions } from './options.js';
-import { createEventIds, findQuiet } from './scope.js';
+import { createEventIds, findOneWrite } from './scope.js';
 import type { Frame, Scope } from './scope.js';
 import { runWithSharedFunctions } from './shared-functions.js';
 
@@ -28,7 +28,7 @@ export function runTraced<T>(options: LevelOptions, open: (work: Work<T>) => Pro
       return isPoolJoined();
     },
     get holdsOutput() {
-      return findQuiet(openFrame()?.scope)?.holdsOutput === true;
+      return findOneWrite(openFrame()?.scope)?.holdsOutput === true;
     },
   });
   // Without a scope, a shared library still has to find `capture`, which records its messages.

@@ -82,7 +82,7 @@ export interface Scope {
   readonly transaction: OrmProgress;
   joined: Joined | null;
   /** Set if the outermost level is quiet. Such a scope has no ORM transaction, and `joined` stays null. */
-  quiet?: QuietLevels;
+  quiet?: OneWriteLevels;
   readonly deliveries: RecordedDelivery[];
   /** The largest `idleMs` among its levels. */
   idleMs?: number;
@@ -119,7 +119,7 @@ export interface Frame {
   /** Set in the callback of `storeAhead`. `called` resolves when the code calls it, and is null from then on. */
   readonly ahead?: {
     readonly called: Promise<void> | null;
-    add?(quiet: Quiet, message: QuietMessage, called: Promise<void>): void;
+    add?(quiet: OneWrite, message: OneWriteMessage, called: Promise<void>): void;
   };
 }
 
@@ -140,8 +140,8 @@ export function createEventIds(): EventIds {
 }
 
 /** A scope of one write works at the pool, so it never begins a transaction through the ORM. */
-export function createQuietScope(options: LevelOptions, response?: QuietLevels['response']): ScopeWithLevels {
-  const quiet: QuietLevels = { running: [], hasReturned: false, transaction: null, response };
+export function createOneWriteScope(options: LevelOptions, response?: OneWriteLevels['response']): ScopeWithLevels {
+  const quiet: OneWriteLevels = { running: [], hasReturned: false, transaction: null, response };
   return Object.assign(createScope(options, { hasBegun: false, writes: 0 }), { quiet });
 }
 
@@ -203,7 +203,7 @@ export function discard(frame: Frame): void {
 }
 
 /** A send, or a call of `afterCommit`, in a scope of one write. */
-export interface QuietMessage extends Deferred {
+export interface OneWriteMessage extends Deferred {
   /** It waits for the next commit instead of causing one. */
   readonly isDeferred: boolean;
   /** A test double gets its call at both stages. */
@@ -230,7 +230,7 @@ export interface Caller {
 }
 
 /** The transaction and the messages of a scope of one write. */
-export interface Quiet {
+export interface OneWrite {
   /** Whether the work has sent a statement or stored a message. */
   readonly usesDatabase: boolean;
   /** Whether there is a pool in which a message can be stored. */
@@ -246,7 +246,7 @@ export interface Quiet {
   readonly holdsOutput?: boolean;
   /** Whether a message has to wait for the commit of a transaction that the code ends itself. */
   isInTransaction(frame: Frame): boolean;
-  add(message: QuietMessage): void;
+  add(message: OneWriteMessage): void;
   /** Resolves at the next commit. */
   nextCommit(): Promise<void>;
   /** Commits and sends. It rejects with an error that the code has not seen yet. */
@@ -260,7 +260,7 @@ export interface Quiet {
 }
 
 /** The state of a scope of one write that needs no pool. */
-export interface QuietLevels {
+export interface OneWriteLevels {
   /** The `idleMs` of each level that is running. */
   readonly running: (number | undefined)[];
   /** Whether the outermost level has returned. */
@@ -270,14 +270,14 @@ export interface QuietLevels {
     { readonly headersSent: boolean; readonly writableEnded: boolean; readonly socket?: unknown } | undefined;
   /** How many calls of `harmless` are running. */
   harmlessCalls?: number;
-  /** Made at the first statement or message. Use `findQuiet` or `quietOf`. */
-  transaction: Quiet | null;
+  /** Made at the first statement or message. Use `findOneWrite` or `getOneWrite`. */
+  transaction: OneWrite | null;
 }
 
-export type ScopeWithLevels = Scope & { readonly quiet: QuietLevels };
+export type ScopeWithLevels = Scope & { readonly quiet: OneWriteLevels };
 
 /** Returns null if the scope is no scope of one write, or has had no statement or message yet. */
-export function findQuiet(scope: Scope | undefined): Quiet | null {
+export function findOneWrite(scope: Scope | undefined): OneWrite | null {
   return scope?.quiet?.transaction ?? null;
 }
 

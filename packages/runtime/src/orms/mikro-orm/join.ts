@@ -6,7 +6,7 @@ import { isJoinable, joined } from '../../core/connection/pool.js';
 import { notePool } from '../../core/connection/separate-connection.js';
 import { isWriting } from '../../scope/join/current-scope.js';
 import { openFrame, outside } from '../../core/state/frames.js';
-import { findQuiet } from '../../core/state/scope.js';
+import { findOneWrite } from '../../core/state/scope.js';
 import { log } from '../../telemetry/logger.js';
 import { joinKnex } from '../knex/client.js';
 import { client } from '../sql-client.js';
@@ -93,14 +93,14 @@ function joinFlushes(connection: Connection): void {
   const transactional = connection.transactional.bind(connection);
   const flush = async (unit: UnitOfWork, work: () => unknown, options?: object): Promise<unknown> => {
     if (isShared(unit)) {
-      await findQuiet(openFrame()?.scope)?.commitSoFar();
+      await findOneWrite(openFrame()?.scope)?.commitSoFar();
       return outside(() => transactional(work, options));
     }
     const isAtomic = client.dialect === 'mysql' && writesOneRow(unit, propertyOf(options, 'eventBroadcaster'));
     try {
       return await (isAtomic ? work() : transactional(work, options));
     } finally {
-      if (isShared(unit)) await findQuiet(openFrame()?.scope)?.commitSoFar();
+      if (isShared(unit)) await findOneWrite(openFrame()?.scope)?.commitSoFar();
     }
   };
   connection.transactional = (work, options) => {

@@ -293,7 +293,7 @@ function isAffected({ scope, name, collection }: Call): boolean {
 }
 
 /** A cursor dies with its transaction, which may commit at any time. So it gets none, and the write commits if it could miss that. */
-function openQuietCursor(call: Call, send: (args: unknown[]) => unknown): unknown {
+function openOneWriteCursor(call: Call, send: (args: unknown[]) => unknown): unknown {
   const { scope, args } = call;
   // Before version 6, `stream` and `forEach` bypass the methods that are replaced here.
   if (isAffected(call)) void scope.stepAside('session');
@@ -322,7 +322,7 @@ function isPlain(filter: unknown): boolean {
   return Object.entries(filter).every(([key, value]) => isAllowed(key) && isPlain(value));
 }
 
-function runQuietly(call: Call, send: (args: unknown[]) => unknown): Promise<unknown> {
+function runInOneWrite(call: Call, send: (args: unknown[]) => unknown): Promise<unknown> {
   const { scope, name, args, collection, concern } = call;
   const isRead = reads.test(name);
   if (isRead && scope.hasBegun && !isAffected(call)) return runInScope(call, unaffected, () => send([...args]));
@@ -374,10 +374,10 @@ function route(call: Call, send: (args: unknown[]) => unknown): unknown {
     return aroundReads(send([...args]), (read) =>
       currentScope() === scope && own.inTransaction() ? meetTransaction(call, own).then(read) : read(),
     );
-  if (isCursor) return scope.isQuiet ? openQuietCursor(call, send) : openCursor(call, send);
+  if (isCursor) return scope.isQuiet ? openOneWriteCursor(call, send) : openCursor(call, send);
   const statement: Statement = { kind: reads.test(name) ? 'read' : 'write' };
   if (own !== null) return meetTransaction(call, own).then(() => send([...args]));
-  if (scope.isQuiet) return runQuietly(call, send);
+  if (scope.isQuiet) return runInOneWrite(call, send);
   return runInScope(call, statement, (session) => send(session === null ? [...args] : withSession(call, session)));
 }
 

@@ -10,7 +10,7 @@ import { limits } from '../../core/connection/pool.js';
 import { findOpenPools } from '../../core/connection/separate-connection.js';
 import { areAllSwitchedOff } from '../../core/state/off-switch.js';
 import { driver } from '../orm-transaction/driver.js';
-import { QuietScope } from '../one-write/quiet-scope.js';
+import { OneWriteScope } from '../one-write/scope.js';
 import { openFrame } from '../../core/state/frames.js';
 import { registerJoin } from '../../core/state/join-link.js';
 import { fail, hasOrmTransaction } from '../../core/state/scope.js';
@@ -28,7 +28,7 @@ type Transact = (owner: object, write: Write, scope: Scope) => Promise<boolean>;
 export function activate(transact: Transact = throughOrm): void {
   if (!areAllSwitchedOff()) installHooks();
   registerJoin({
-    createQuiet: (scope) => new QuietScope(scope, currentScope),
+    createQuiet: (scope) => new OneWriteScope(scope, currentScope),
     afterError: waitForBranches,
     findPools: findOpenPools,
   });

@@ -12,10 +12,10 @@ import { withoutWaiting } from '../connection/table-waits.js';
 import { outside } from '../../core/state/frames.js';
 import { findRunningJoinCheck, isJoinBroken } from '../../core/state/join-link.js';
 import { OwnTransaction } from './own-transaction.js';
-import type { QuietTransaction } from './transaction.js';
+import type { OneWriteTransaction } from './transaction.js';
 
 /** What a lease needs of its scope of one write. */
-export interface QuietLender<Real extends Connection> extends Pick<PoolScope, 'meet'> {
+export interface OneWriteLender<Real extends Connection> extends Pick<PoolScope, 'meet'> {
   /** The transaction opened by the handler that has the shared connection. */
   own: OwnTransaction<Real> | null;
   readonly isOpen: boolean;
@@ -41,7 +41,7 @@ export interface QuietLender<Real extends Connection> extends Pick<PoolScope, 'm
 const leaves = Symbol('the borrower goes on with a connection of its own');
 
 /** One borrower's use of the scope's connection, from checkout to release. */
-export class QuietLease<Real extends Connection> implements Loan<Real> {
+export class OneWriteLease<Real extends Connection> implements Loan<Real> {
   private apart: Promise<Real> | null = null;
   /** On MySQL, SET TRANSACTION precedes its BEGIN. */
   private held: { readonly modes: string; readonly send: Send<Real, unknown> }[] = [];
@@ -56,12 +56,16 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
   /** The pool's hooks have prepared the shared connection for an earlier borrower. */
   private readonly hasMissedHooks: boolean;
 
-  private readonly lender: QuietLender<Real>;
-  private readonly quietTransaction: QuietTransaction<Real>;
+  private readonly lender: OneWriteLender<Real>;
+  private readonly quietTransaction: OneWriteTransaction<Real>;
   private readonly shared: SharedConnection<Real>;
   private readonly beforeRelease: () => void;
 
-  constructor(lender: QuietLender<Real>, transaction: QuietTransaction<Real>, beforeRelease: () => void = ignore) {
+  constructor(
+    lender: OneWriteLender<Real>,
+    transaction: OneWriteTransaction<Real>,
+    beforeRelease: () => void = ignore,
+  ) {
     this.lender = lender;
     this.quietTransaction = transaction;
     this.shared = transaction.shared;

@@ -19,7 +19,7 @@ import type { Stored } from '../../core/capture/ordered-sends.js';
  */
 const refusing = new WeakSet<object>();
 
-export class QuietOuter {
+export class OneWriteOuter {
   /** Resolves when the statements of the outbox have ended. Those of the code must not come between. */
   idle: Promise<unknown> = resolved;
   private written: OuterTransaction | null = null;

@@ -5,7 +5,7 @@ import { OuterTransaction, watchOwner } from '../connection/outer-transaction.js
 import { ignore } from '../../core/connection/pool.js';
 import type { Connection, Send, Statement } from '../../core/connection/pool.js';
 import type { SharedConnection } from '../connection/shared-connection.js';
-import type { QuietMessage } from '../../core/state/scope.js';
+import type { OneWriteMessage } from '../../core/state/scope.js';
 import { isCalledInFailurePath } from './failure-path.js';
 import { isWrite } from './transaction.js';
 
@@ -17,7 +17,7 @@ export class OwnTransaction<Real extends Connection> {
   /** Null after a release with the transaction open. As on the pool, the next borrower then continues it. */
   holder: object | null;
   /** Published inside it. They are sent after it has ended, unless a rollback has undone what they announce. */
-  messages: QuietMessage[] = [];
+  messages: OneWriteMessage[] = [];
   hasWritten = false;
   readonly tables = new Set<string>();
   /** The values from before its local settings. */
@@ -86,7 +86,7 @@ export class OwnTransaction<Real extends Connection> {
   }
 
   /** `followsWrite`: a write may have committed before it began. `send` is called with the messages if the code never ends it. */
-  add(message: QuietMessage, followsWrite: boolean, send: (messages: readonly QuietMessage[]) => void): void {
+  add(message: OneWriteMessage, followsWrite: boolean, send: (messages: readonly OneWriteMessage[]) => void): void {
     this.messages.push(message);
     // A message before the first write may announce an earlier one, and one in a `catch` may report the error.
     const isReport = this.hasFailed && isCalledInFailurePath();

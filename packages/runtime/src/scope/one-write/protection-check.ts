@@ -10,7 +10,7 @@ import type { NotedRow } from '../../core/state/commit-note.js';
 import { rowsOf } from '../../core/state/deferred.js';
 import { frames } from '../../core/state/frames.js';
 import { nameOf } from '../../core/state/scope.js';
-import type { Frame, QuietMessage, Scope } from '../../core/state/scope.js';
+import type { Frame, OneWriteMessage, Scope } from '../../core/state/scope.js';
 import { findCause } from './call-lines.js';
 import { isInFailurePath } from './failure-path.js';
 
@@ -52,7 +52,7 @@ export class ProtectionCheck {
   private hasSeenWrite = false;
   /** Whether a message without a stated gap was stored by itself. */
   private expectsWrite = false;
-  private readonly stacks = new WeakMap<QuietMessage, Error>();
+  private readonly stacks = new WeakMap<OneWriteMessage, Error>();
 
   private readonly scope: Scope;
 
@@ -94,20 +94,20 @@ export class ProtectionCheck {
   }
 
   /** Called in the context of the code that publishes. A message that is stored with its write costs no stack. */
-  notePublish(message: QuietMessage): void {
+  notePublish(message: OneWriteMessage): void {
     const isSuspect = (this.commit !== null || this.overtaken.length > 0) && this.findStated(message) !== 'gap';
     if (isSuspect || isTracing()) this.stacks.set(message, captureStack());
   }
 
   /** Returns, in a trace, the place that has caused a commit with these messages. The end of a scope has none. */
-  findCommitSite(reason: EarlyReason, [message]: readonly QuietMessage[]): string {
+  findCommitSite(reason: EarlyReason, [message]: readonly OneWriteMessage[]): string {
     if (!isTracing() || reason === 'scope-end') return '';
     if (reason !== 'earlier-message' || message === undefined) return findLastSite(this.scope);
     return this.listSites(message).pop() ?? '';
   }
 
   /** Measures some messages that are about to be stored. `isWithWrite`: their transaction has a write. */
-  measure(messages: readonly QuietMessage[], isWithWrite: boolean): Measured {
+  measure(messages: readonly OneWriteMessage[], isWithWrite: boolean): Measured {
     const stored = messages.filter(({ rows }) => rows.length > 0);
     const commits = new Map(stored.map((message) => [message, this.findSeparation(message, isWithWrite)]));
     this.isAccountedFor ||= stored.some((message) => this.isListed(message));
@@ -122,7 +122,7 @@ export class ProtectionCheck {
   }
 
   /** Returns the commit that separates a message from the write that it announces, if it is stored now. */
-  private findSeparation(message: QuietMessage, isWithWrite: boolean): Commit | null {
+  private findSeparation(message: OneWriteMessage, isWithWrite: boolean): Commit | null {
     if (!isWithWrite && this.commit !== null) return this.commit;
     const stated = this.findStated(message);
     if (stated === 'gap' && this.isListed(message)) return this.firstCommit;
@@ -130,7 +130,7 @@ export class ProtectionCheck {
   }
 
   /** Reports a message that was stored after `commit`, unless it is stated to have a gap. */
-  private report(message: QuietMessage, commit: Commit): void {
+  private report(message: OneWriteMessage, commit: Commit): void {
     const { reason, site } = commit;
     const stated = this.findStated(message);
     if (stated === 'gap' || commit.outer?.hasCommitted === false) return;
@@ -160,24 +160,24 @@ export class ProtectionCheck {
     return commit.cause;
   }
 
-  private listSites(message: QuietMessage): string[] {
+  private listSites(message: OneWriteMessage): string[] {
     const stack = this.stacks.get(message);
     return stack === undefined ? [] : listSitesInScope(stack);
   }
 
   /** Returns the innermost level that contains both the write and the publish. */
-  private findLevel({ frame }: QuietMessage): Frame {
+  private findLevel({ frame }: OneWriteMessage): Frame {
     const aroundWrite = listLevels(this.writer);
     return listLevels(frame).find((level) => aroundWrite.includes(level)) ?? frame;
   }
 
   /** False for the message of code that the rewrite has not seen, such as a listener with a scope of its own. */
-  private isListed(message: QuietMessage): boolean {
+  private isListed(message: OneWriteMessage): boolean {
     return this.findLevel(message).options.events.some(({ type }) => type === message.rows[0]?.type);
   }
 
   /** Reads the option `protection` of that level and of the publish's own. The weaker one counts. */
-  findStated(message: QuietMessage): (typeof weakestFirst)[number] {
+  findStated(message: OneWriteMessage): (typeof weakestFirst)[number] {
     const [row] = message.rows;
     if (row === undefined || !this.isListed(message)) return 'gap';
     const stated = [this.findLevel(message), message.frame].map(({ options: { protection } }) =>

@@ -45,7 +45,7 @@ const checkConstraints = 'SET CONSTRAINTS ALL IMMEDIATE';
  * Holds one write of a scope of one write, or one transaction of the code's own, that the original code would have committed by now. It is
  * never rolled back, and only reads follow it. Its methods are called one at a time.
  */
-export class QuietTransaction<Real extends Connection> {
+export class OneWriteTransaction<Real extends Connection> {
   isOpen = false;
   private reads = 0;
   private isReadCommitted = true;

@@ -1,10 +1,10 @@
-import type { Frame, QuietMessage } from '../../core/state/scope.js';
+import type { Frame, OneWriteMessage } from '../../core/state/scope.js';
 
 /** The messages that the next commit of a scope of one write stores, and the code that waits for that commit. */
 export class WaitingMessages {
   /** The latest commit that a publish has asked for, until it has ended. */
   requestedCommit: Promise<void> | null = null;
-  private readonly messages: QuietMessage[] = [];
+  private readonly messages: OneWriteMessage[] = [];
   private readonly listeners: (() => void)[] = [];
 
   get isEmpty(): boolean {
@@ -18,11 +18,11 @@ export class WaitingMessages {
     return deciding.some(({ frame }) => frame.level === level);
   }
 
-  add(...messages: QuietMessage[]): void {
+  add(...messages: OneWriteMessage[]): void {
     this.messages.push(...messages);
   }
 
-  takeAll(): QuietMessage[] {
+  takeAll(): OneWriteMessage[] {
     return this.messages.splice(0);
   }
 

@@ -1,5 +1,5 @@
 /** Breaks the lines that a rewrite has made too long. The project's own PHP formatter is never run. */
-import { opensDefaultScope } from '../../../../ir/php.js';
+import { opensOneWriteScope } from '../../../../ir/php.js';
 import { applyEdits, type Edit } from '../../../../core/edit.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import type { Range } from '../../../../ir/facts.js';
@@ -41,7 +41,7 @@ function findLongLines(text: string): readonly Range[] {
 /** Returns the list that takes up most of the line. The arguments of `$outbox->scope(…)` stay together if they can. */
 function chooseList(file: PhpFile, line: Range): PhpNode | undefined {
   const width = ({ start, end, parent }: PhpNode): number => {
-    if (parent !== null && opensDefaultScope(nameOf(file, parent))) return 0;
+    if (parent !== null && opensOneWriteScope(nameOf(file, parent))) return 0;
     return Math.min(end, line.end) - start;
   };
   return findAll(

@@ -1,13 +1,13 @@
 /**
  * Classifies each call, throw and assignment of a function for the tracer: `$em->flush()` is a flush,
  * `$http->request(…)` is an external call, and `$this->save()` is a call to follow. Such a node with its effects is an
- * action. It is the same in every trace, so it is worked out once, and the tracer turns it into steps. A default scope is
+ * action. It is the same in every trace, so it is worked out once, and the tracer turns it into steps. A scope of one write is
  * called on `$outbox->scope(…)`.
  */
 import { findBundleWrite, QUERY_SETTER } from '../../../../adapters/symfony-bundles.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
-import { opensDefaultScope } from '../../../../ir/php.js';
+import { opensOneWriteScope } from '../../../../ir/php.js';
 import { mayGuess } from '../../../engine/guesses.js';
 import {
   ancestorsOf,
@@ -114,20 +114,20 @@ function mayBeAction(node: PhpNode): boolean {
   );
 }
 
-/** Whether a call is `dualPublish`, `storeOnly` or `transactional` of a default scope. */
-export function isDefaultScope({ file, node }: Located): boolean {
+/** Whether a call is `dualPublish`, `storeOnly` or `transactional` of a scope of one write. */
+export function isOneWriteScope({ file, node }: Located): boolean {
   const object = fieldOf(node, 'object');
   return (
     object !== undefined &&
     isCall(object) &&
-    opensDefaultScope(nameOf(file, object)) &&
+    opensOneWriteScope(nameOf(file, object)) &&
     RUNS_TRANSACTION.test(nameOf(file, node))
   );
 }
 
 /** Whether a call runs its closure in one transaction, which commits or rolls back as a whole. */
 function runsTransaction(code: PhpCode, call: Located): boolean {
-  if (isDefaultScope(call)) return false;
+  if (isOneWriteScope(call)) return false;
   const name = nameOf(call.file, call.node);
   // What such a scope has written may stand before its end, as it would without the scope.
   const mayCommitPart = /\bkeep:\s*true\b|->commitSoFar\(/.test(sourceOf(call.file, call.node));
@@ -155,7 +155,7 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   const functions = resolved?.callee.kind === 'project' ? resolved.callee.functions : [];
   if (call.node.type === 'function_call_expression' && /^(?:exit|die|dd)$/i.test(name)) return ['exit'];
   const isOnOutbox = (): boolean => /outbox/i.test(receiverClass(code, call, resolved) ?? '');
-  if (isDefaultScope(call) || (opensDefaultScope(name) && isOnOutbox())) return [];
+  if (isOneWriteScope(call) || (opensOneWriteScope(name) && isOnOutbox())) return [];
   if (RUNS_TRANSACTION.test(name) && functions.every(({ file }) => code.isGenerated(file)))
     return ['flush-and-listeners'];
   if (functions.length > 0) return mayBeOfPackage(code, call) ? ['external', 'call'] : ['call'];

@@ -138,7 +138,7 @@ function completeEvent(shared: Shared, event: WrittenEvent): PlannedEdits {
       ? body.statements
       : [ts.factory.createExpressionStatement(body as ts.Expression)];
     const frame = { parent: null, site: null, kind: 'root', fn: publisher, statements } as const;
-    const tracer = new Tracer(code, findings, new Verdict(code.context.answers)).forDefaultScope(new Budget());
+    const tracer = new Tracer(code, findings, new Verdict(code.context.answers)).forOneWriteScope(new Budget());
     const state = { ...shared, findings, region, steps: tracer.trace(frame), unclear: tracer.unclear };
     // The publisher's result goes to `send`, and no further unless the handler reads that.
     const sends = planSends(state, false, false).map((send) =>

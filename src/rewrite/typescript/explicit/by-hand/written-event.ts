@@ -69,7 +69,7 @@ export function traceAnySize(code: Code, findings: readonly Finding[], frame: Tr
   const budget = new Budget();
   const trace = (): readonly TraceStep[] =>
     new Tracer(code, findings, new Verdict({}))
-      .forDefaultScope(budget)
+      .forOneWriteScope(budget)
       .followingSessions()
       .listingEvents()
       .trace(frame, { isBounded: false });

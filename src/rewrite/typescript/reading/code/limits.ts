@@ -1,5 +1,5 @@
 /**
- * Limits the work that checking one handler may take. A default scope that has spent its budget gets the plain plan, which
+ * Limits the work that checking one handler may take. A scope of one write that has spent its budget gets the plain plan, which
  * leaves large helpers to the runtime. Past any other limit, the rewrite is refused as 'span-too-large'.
  *
  * No cache that handlers share changes a count, so a handler gets the same result whichever was planned before it.
@@ -22,7 +22,7 @@ const BUDGET = { steps: 1_000, actions: 6_000 };
 /** In a plain trace, a helper with more actions counts as one unknown call. */
 export const MAX_HELPER_ACTIONS = 40;
 
-/** What all full traces of one handler's default scopes may take together. */
+/** What all full traces of one handler's scopes of one write may take together. */
 export class Budget {
   isSpent = false;
   private steps = 0;

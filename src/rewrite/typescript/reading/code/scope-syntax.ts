@@ -42,8 +42,8 @@ export function otherDecoratorsOf(node: ts.Node): readonly ts.Decorator[] {
   return decoratorsOf(node).filter((each) => readDecorator(each) === null);
 }
 
-/** True if a scope's call or decorator opens a default scope. */
-export function isDefaultScope(scope: ts.CallExpression): boolean {
+/** True if a scope's call or decorator opens a scope of one write. */
+export function isOneWriteScope(scope: ts.CallExpression): boolean {
   const { expression } = scope;
   const name = ts.isPropertyAccessExpression(expression) ? expression.name : expression;
   return findImpliedStage(name.getText()) !== null || (findScopeOption(scope, 'quiet') ?? 'false') !== 'false';

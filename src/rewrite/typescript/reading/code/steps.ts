@@ -58,7 +58,7 @@ export type FrameKind =
   | 'retry'
   /** A function that runs in a transaction which the code opens. */
   | 'transaction'
-  /** The callback of a nested scope. For a default scope inside another, it is a `call`. */
+  /** The callback of a nested scope. For a scope of one write inside another, it is a `call`. */
   | 'scope'
   /** A listener of an in-process event. */
   | 'listener'
@@ -127,7 +127,7 @@ export interface ExternalStep extends Level {
   readonly read?: QueryStep;
   /** True if that read would miss the uncommitted writes of concurrent requests. */
   readonly isBlind?: boolean;
-  /** For a step that a default scope adds to the trace: whether a held write commits there. */
+  /** For a step that a scope of one write adds to the trace: whether a held write commits there. */
   readonly wait?: 'certain' | 'possible' | 'none';
   /** For such a step: it releases a lock. */
   readonly isRelease?: boolean;

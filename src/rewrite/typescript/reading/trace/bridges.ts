@@ -19,7 +19,7 @@ import { describe, isPublish, type TraceFrame, type TraceStep } from '../code/st
 
 /**
  * Returns the listeners that an emit call runs, or null if none is a bridge. Refuses the rewrite if some listeners
- * cannot be followed. Only a default scope follows sagas.
+ * cannot be followed. Only a scope of one write follows sagas.
  */
 export function findBridgeListeners(
   code: Code,

@@ -1,4 +1,4 @@
-/** Recognises queries that a default scope leaves alone, because they run on other connections than those of its pool. */
+/** Recognises queries that a scope of one write leaves alone, because they run on other connections than those of its pool. */
 import { adapters } from '../../../../adapters/registry.js';
 import type { Write } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';

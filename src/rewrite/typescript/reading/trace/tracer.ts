@@ -38,7 +38,7 @@ import { Code } from '../code/code.js';
 import { findEventOf, listStoredPublishers } from '../code/event-syntax.js';
 import { checkActionCount, MAX_HELPER_ACTIONS, type Budget } from '../code/limits.js';
 import { methodOf } from '../code/method-name.js';
-import { isDefaultScope } from '../code/scope-syntax.js';
+import { isOneWriteScope } from '../code/scope-syntax.js';
 import {
   describe,
   fileOf,
@@ -99,7 +99,7 @@ export class Tracer {
   private awaited: readonly ts.Node[] = [];
   /** The nodes that were skipped because their branch cannot run. */
   private skipped: Level[] = [];
-  private isForDefaultScope = false;
+  private isForOneWriteScope = false;
   private budget: Budget | undefined;
   /** In a plain trace: the paths that the running calls are on. */
   private paths: readonly CallPath[] | null = null;
@@ -133,10 +133,10 @@ export class Tracer {
   }
 
   /** Among other things, follows a helper's event into listeners that only publish. With a spent budget, the trace is plain. */
-  forDefaultScope(budget?: Budget): this {
+  forOneWriteScope(budget?: Budget): this {
     this.budget = budget;
     if (budget?.isSpent === true) this.paths = listCallPaths(this.code, this.findings);
-    this.isForDefaultScope = true;
+    this.isForOneWriteScope = true;
     return this;
   }
 
@@ -367,7 +367,7 @@ export class Tracer {
     }
     if (!ts.isCallExpression(node)) return void node.forEachChild((child) => this.visit(child, frame));
     if (generated !== null) return this.visitGenerated(generated, node, frame);
-    if (this.isForDefaultScope && isDirectSaga(this.code, node)) return this.visitSaga(node, frame);
+    if (this.isForOneWriteScope && isDirectSaga(this.code, node)) return this.visitSaga(node, frame);
     const [before, othersBefore] = [this.steps.length, this.otherWrites.length];
     for (const operand of operands) this.visitAction(operand, frame);
     if (isRejected) this.steps.push({ kind: 'throw', node, frame });
@@ -478,12 +478,12 @@ export class Tracer {
     const callback = node.arguments.find(isCallback);
     if (name === 'commitSoFar' && this.listsCommits) this.steps.push({ kind: 'external', role: 'other', node, frame });
     // The call that it was put there for may be out of sight by now, as in `afterCommit`.
-    else if (name === 'commitSoFar' && this.isForDefaultScope)
+    else if (name === 'commitSoFar' && this.isForOneWriteScope)
       this.steps.push({ kind: 'external', role: 'other', wait: 'certain', node, frame });
     if (name === 'afterCommit' || name === 'commitSoFar') return;
     for (const argument of node.arguments) this.visit(argument, frame);
     if (OUTBOX_SCOPE_NAMES.includes(name) && callback !== undefined)
-      this.enter(callback, node, frame, this.isForDefaultScope && isDefaultScope(node) ? 'call' : 'scope');
+      this.enter(callback, node, frame, this.isForOneWriteScope && isOneWriteScope(node) ? 'call' : 'scope');
     if (/^(?:sendAs|harmless|transaction)$/.test(name) && callback !== undefined)
       this.enter(callback, node, frame, 'call');
     if (name === 'captureCall' && callback !== undefined)
@@ -512,7 +512,7 @@ export class Tracer {
     }
     const step = findClientPublish(this.code, call, node, frame);
     if (step === null) return false;
-    const isRequest = this.isForDefaultScope && isPlainRequest(this.code, step);
+    const isRequest = this.isForOneWriteScope && isPlainRequest(this.code, step);
     this.steps.push(isRequest ? { kind: 'external', role: 'other', node, frame, isRequest } : step);
     return true;
   }
@@ -604,7 +604,7 @@ export class Tracer {
     if (this.steps.length === before && this.contextSensitiveCalls === contextualBefore) this.withoutSteps.add(fn);
     if (fn.asteriskToken === undefined && decorator === undefined) return;
     const hasWork = this.steps.slice(before).some(isQueryOrPublish);
-    const isTaken = this.isForDefaultScope && !this.steps.slice(before).some(isPublish);
+    const isTaken = this.isForOneWriteScope && !this.steps.slice(before).some(isPublish);
     if (fn.asteriskToken !== undefined && !isAsync(fn) && hasWork)
       this.verdict[isTaken ? 'refuse' : 'refuseHiddenWork']('generator', {
         cause: `${describe(site)} runs a generator that yields its promises.`,
@@ -642,8 +642,8 @@ export class Tracer {
         frame,
       );
     const emit = { ...call, node };
-    let listeners = findBridgeListeners(this.code, this.findings, emit, this.verdict, this.isForDefaultScope);
-    if (this.isForDefaultScope)
+    let listeners = findBridgeListeners(this.code, this.findings, emit, this.verdict, this.isForOneWriteScope);
+    if (this.isForOneWriteScope)
       listeners ??= findBridgesOfHelper(this.code, emit, (root, verdict) =>
         new Tracer(this.code, [], verdict).trace(root),
       );
@@ -722,7 +722,7 @@ export class Tracer {
     if (role === null || (callbacks.length > 0 && callbackKind(this.code, node, 0) !== null)) return;
     if (role === 'other' && isHandedQuery(this.code, node)) return this.addRead(node, frame);
     const isLoader = role === 'other' && isLoaderCall(this.code, node);
-    if (role === 'other' && this.isForDefaultScope && this.visitDataLoader(node, frame, isLoader)) return;
+    if (role === 'other' && this.isForOneWriteScope && this.visitDataLoader(node, frame, isLoader)) return;
     this.steps.push({ kind: 'external', role: isLoader ? 'loader' : role, node, frame });
     this.collapse(before, node, frame);
   }
@@ -768,10 +768,10 @@ export class Tracer {
     return true;
   }
 
-  /** A default scope takes queries whenever they run, and also a send whose promise may come back from the call. */
+  /** A scope of one write takes queries whenever they run, and also a send whose promise may come back from the call. */
   private refuseCallback(node: ts.CallExpression, inner?: readonly TraceStep[]): void {
     const isWaitedFor = useOf(node).kind !== 'discarded' && readForeignCall(this.code, node).usual !== 'timer';
-    const isTaken = this.isForDefaultScope && inner?.filter(isPublish).every(({ bus }) => bus.isAsync && isWaitedFor);
+    const isTaken = this.isForOneWriteScope && inner?.filter(isPublish).every(({ bus }) => bus.isAsync && isWaitedFor);
     const isTimer = /^(?:set(?:Timeout|Interval|Immediate)|process\.nextTick)\(/.test(node.getText());
     const objection =
       isTimer && inner?.some(isPublish) === true

@@ -32,7 +32,7 @@ const OPTIONS = /^[\w.]*(?:options|opts|headers|attributes|delay|priority)$/i;
 export function capturePackagePublish(state: ScopeState, step: PublishStep): void {
   const { code, verdict, edits } = state;
   const { call, repeated } = step;
-  // An earlier rewrite has wrapped this call, or the default scope does.
+  // An earlier rewrite has wrapped this call, or the scope of one write does.
   if (step.isCaptured || repeated?.at === 'function') return;
   const knownClient = repeated?.at === 'client' ? repeated.client : null;
   const bodyAt = knownClient === null ? findBodyIndex(code, step) : knownClient.bodyAt;

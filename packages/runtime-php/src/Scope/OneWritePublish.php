@@ -6,9 +6,9 @@ namespace Outboxify\Bundle\Scope;
 
 use Symfony\Component\DependencyInjection\Attribute\Exclude;
 
-/** @internal one dispatch, or one call of a port, in a default scope */
+/** @internal one dispatch, or one call of a port, in a scope of one write */
 #[Exclude]
-final class QuietPublish
+final class OneWritePublish
 {
     /** @var array<array-key, string> the rows that were stored, with the keys of $messages */
     public array $rowIds = [];

@@ -11,7 +11,7 @@ use Symfony\Component\DependencyInjection\Attribute\Exclude;
  * where it is dispatched. Outbox::scope() returns one, and describes its options.
  */
 #[Exclude]
-final class QuietScope
+final class OneWriteScope
 {
     /** @var class-string[] */
     public array $beforeFlush = [];

@@ -15,16 +15,16 @@ use Outboxify\Bundle\Messenger\SendError;
 use Outboxify\Bundle\Payload\MemoryLimit;
 use Psr\Log\LoggerInterface;
 
-/** @internal runs default scopes: a publish is stored, the held write commits, and then the message is sent */
-final class QuietScopes
+/** @internal runs scopes of one write: a publish is stored, the held write commits, and then the message is sent */
+final class OneWriteScopes
 {
     /** Whether a dispatch is running that began outside a transaction, so that its end follows each commit. */
     public bool $isInDispatch = false;
 
-    /** @var list<array{QuietPublish, \Closure}> stored, and to be sent after the next commit */
+    /** @var list<array{OneWritePublish, \Closure}> stored, and to be sent after the next commit */
     private array $due = [];
 
-    /** @var array<int, QuietPublish> those that Messenger sends when the current message has been handled */
+    /** @var array<int, OneWritePublish> those that Messenger sends when the current message has been handled */
     private array $postponed = [];
 
     public function __construct(
@@ -40,7 +40,7 @@ final class QuietScopes
         private ?LoggerInterface $logger = null,
     ) {}
 
-    /** Returns the innermost default scope, unless a scope that has a transaction of its own takes the messages. */
+    /** Returns the innermost scope of one write, unless a scope that has a transaction of its own takes the messages. */
     public function current(): ?Scope
     {
         return $this->scopes->isOpen() ? null : $this->scopes->quiet[0] ?? null;
@@ -70,7 +70,7 @@ final class QuietScopes
         }
     }
 
-    public function publish(QuietPublish $publish): void
+    public function publish(OneWritePublish $publish): void
     {
         if ($publish->scope->quiet->recover && !$publish->scope->quiet->withdraw) {
             $publish->allowRecovery();
@@ -141,7 +141,7 @@ final class QuietScopes
      *
      * @param bool $isMoved the code has gone on as if the message were sent
      */
-    public function sendStored(QuietPublish $publish, bool $isMoved): void
+    public function sendStored(OneWritePublish $publish, bool $isMoved): void
     {
         $listing = null === $this->current() ? null : $this->scopes->findListing($publish->messages[0]);
         if (null !== $listing) {
@@ -211,7 +211,7 @@ final class QuietScopes
     }
 
     /** The code gets the error of a send only if the event does not follow. */
-    private function sendDue(QuietPublish $publish, \Closure $send): void
+    private function sendDue(OneWritePublish $publish, \Closure $send): void
     {
         try {
             $send();
@@ -294,7 +294,7 @@ final class QuietScopes
      * With savepoints, a caller can catch a failed flush and still commit the row that was stored before it. No
      * statement can run while the flush fails, so the row is deleted just before its send.
      */
-    private function withdrawIfNextFlushFails(QuietPublish $publish): void
+    private function withdrawIfNextFlushFails(OneWritePublish $publish): void
     {
         $flush = (object) ['hasFailed' => false];
         $this->outsideFlush->waitForNextFlush(store: null, drop: static fn() => ($flush->hasFailed = true));
@@ -302,7 +302,7 @@ final class QuietScopes
         $this->scopes->sendAfterCommit($this->transactions, [DeferredSend::create([$check], [null], $check, true)], []);
     }
 
-    private function waitForFlush(QuietPublish $publish, Scope $flushing): void
+    private function waitForFlush(OneWritePublish $publish, Scope $flushing): void
     {
         $later = $publish->defer(fn(array $messages) => $this->publishWithFlush($publish, $messages));
         $release = static function (bool $lacksWrite = false) use ($publish, &$later): void {
@@ -327,7 +327,7 @@ final class QuietScopes
     }
 
     /** @param object[] $messages as they were at their dispatch */
-    private function publishWithFlush(QuietPublish $publish, array $messages): void
+    private function publishWithFlush(OneWritePublish $publish, array $messages): void
     {
         $publish->messages = $messages;
         try {
@@ -346,7 +346,7 @@ final class QuietScopes
     }
 
     /** @param object[] $messages as they were at their dispatch */
-    private function publishWithOutsideFlush(QuietPublish $publish, array $messages): void
+    private function publishWithOutsideFlush(OneWritePublish $publish, array $messages): void
     {
         $publish->messages = $messages;
         $lacksWrite = 0 === $this->transactions->level() && $this->transactions->hasUnflushedChanges();
@@ -357,7 +357,7 @@ final class QuietScopes
         $this->sendAfterCommit($publish);
     }
 
-    private function store(QuietPublish $publish): void
+    private function store(OneWritePublish $publish): void
     {
         if (null === $publish->store) {
             return;
@@ -403,7 +403,7 @@ final class QuietScopes
     }
 
     /** Only a row can tell later whether the transaction has committed. That of a test may never do so. */
-    private function waitsForCommit(QuietPublish $publish): bool
+    private function waitsForCommit(OneWritePublish $publish): bool
     {
         $isExpected = 0 === $publish->scope->level || $publish->scope->expectsTransaction;
 
@@ -420,7 +420,7 @@ final class QuietScopes
     }
 
     /** The work has gone on as if the message were sent, so a failure is logged and left to the relay. */
-    private function sendAfterCommit(QuietPublish $publish): void
+    private function sendAfterCommit(OneWritePublish $publish): void
     {
         if ($publish->scope->quiet->hasOneOutcome()) {
             $publish->allowRecovery();
@@ -434,7 +434,7 @@ final class QuietScopes
     }
 
     /** No relay sees a row whose transaction never ends. A test's transaction is meant to stay open. */
-    private function mayNeedDirectSend(QuietPublish $publish): bool
+    private function mayNeedDirectSend(OneWritePublish $publish): bool
     {
         $isLeftToRelay = null === $publish->send && null !== $publish->directSend;
 
@@ -450,7 +450,7 @@ final class QuietScopes
      * A row that committed now could announce a write that never follows. So it is stored with the flush that the
      * message waits for, or else just before its send.
      */
-    private function postponeUnstored(QuietPublish $publish, ?Scope $flushing): void
+    private function postponeUnstored(OneWritePublish $publish, ?Scope $flushing): void
     {
         $isDone = false;
         $store = function () use ($publish, &$isDone): void {
@@ -473,7 +473,7 @@ final class QuietScopes
         $this->postpone($publish, $store);
     }
 
-    private function postpone(QuietPublish $publish, ?\Closure $store = null): void
+    private function postpone(OneWritePublish $publish, ?\Closure $store = null): void
     {
         $this->postponed[spl_object_id($publish)] = $publish;
         $mayRollBack = null !== $store || $this->transactions->level() > 0;
@@ -497,7 +497,7 @@ final class QuietScopes
     }
 
     /** Returns false if a row stays, or if a relay has sent it. */
-    public function withdraw(QuietPublish $publish): bool
+    public function withdraw(OneWritePublish $publish): bool
     {
         if ([] === $publish->rowIds) {
             return true;

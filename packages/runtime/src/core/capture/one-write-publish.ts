@@ -17,11 +17,11 @@ import {
 } from '../../telemetry/scope-reports.js';
 import { findRecovery } from '../sends/recovery-link.js';
 import { bindToScope, outside } from '../state/frames.js';
-import { quietOf } from '../state/join-link.js';
+import { getOneWrite } from '../state/join-link.js';
 import { defers } from '../state/options.js';
 import type { SendMode } from '../state/options.js';
 import { nameOf } from '../state/scope.js';
-import type { Frame, Quiet, QuietMessage } from '../state/scope.js';
+import type { Frame, OneWrite, OneWriteMessage } from '../state/scope.js';
 import { PendingCall } from './pending-call.js';
 import { modeOf } from './read-rows.js';
 import type { Call, ReadRows, Send } from './read-rows.js';
@@ -50,13 +50,13 @@ interface Prepared extends ReadRows {
 }
 
 /** Returns what the code gets from its publish. */
-export function publishQuietly(publish: Publish): unknown {
+export function publishInOneWrite(publish: Publish): unknown {
   const { frame, bus, call, send } = publish;
-  const quiet = quietOf(frame.scope);
+  const quiet = getOneWrite(frame.scope);
   const mock = findMock(call.client, call.method);
   const isDouble = mock !== null || lacksSettings(call.client, bus.clientFields);
   const called = frame.ahead?.add === undefined ? null : frame.ahead.called;
-  if (called !== null && isDouble) return called.then(() => publishQuietly(publish));
+  if (called !== null && isDouble) return called.then(() => publishInOneWrite(publish));
   // `prove` needs the row of a mock's message even if the scope has no statement.
   if (quiet === null || !(isDouble && findPreload() === undefined ? quiet.usesDatabase : quiet.hasPool)) {
     reportUnstored(nameOf(frame.scope), 'no-write', 1);
@@ -146,11 +146,11 @@ function logFailure(error: unknown): void {
   if (error !== null && error !== undefined) log.error('a send failed after the commit.', error);
 }
 
-type Unsent = Omit<QuietMessage, 'run'>;
+type Unsent = Omit<OneWriteMessage, 'run'>;
 
 /** Makes the call after the commit, or at once if `isFirst`, and passes the client's result, error and callback on. */
 function sendInPlace(
-  quiet: Pick<Quiet, 'add'>,
+  quiet: Pick<OneWrite, 'add'>,
   message: Unsent,
   prepared: Prepared,
   { bus, call, send }: Publish,
@@ -182,7 +182,7 @@ function sendInPlace(
           isRecovered ? prepared.answerCallback() : process.nextTick(() => callback?.(...answer)),
         );
   };
-  const run: QuietMessage['run'] = (onSent, withdraw) => {
+  const run: OneWriteMessage['run'] = (onSent, withdraw) => {
     if (withdraw !== undefined) late.withdraw = withdraw;
     try {
       late.resolve(send(callback === null ? liveArgs : [...liveArgs.slice(0, -1), onAnswer], onSent));
@@ -223,8 +223,8 @@ function reportLater(stored: Promise<OnSent | undefined>): OnSent {
 }
 
 /** Calls the client before the rows are stored. Marking or deleting them waits until they are. */
-function runNow(message: Unsent, run: QuietMessage['run']): QuietMessage {
-  type Hooks = Parameters<QuietMessage['run']>;
+function runNow(message: Unsent, run: OneWriteMessage['run']): OneWriteMessage {
+  type Hooks = Parameters<OneWriteMessage['run']>;
   let give: ((hooks: Hooks) => void) | undefined;
   const stored = new Promise<Hooks>((resolve) => (give = resolve));
   const note = reportLater(stored.then(([onSent]) => onSent));
@@ -240,7 +240,7 @@ function isOutage({ rows }: Unsent, error: unknown): boolean {
 }
 
 /** Makes the call at once, and stores its rows afterwards. */
-function sendFirst(quiet: Quiet, given: Unsent, standIn: unknown, send: (onSent?: OnSent) => unknown): unknown {
+function sendFirst(quiet: OneWrite, given: Unsent, standIn: unknown, send: (onSent?: OnSent) => unknown): unknown {
   const message = { ...given, isMade: true };
   const { recover, withdraw: withdraws } = message.frame.options;
   let give: ((onSent: OnSent | undefined) => void) | undefined;
@@ -258,7 +258,7 @@ function sendFirst(quiet: Quiet, given: Unsent, standIn: unknown, send: (onSent?
   const late = new PendingCall();
   late.standIn = standIn;
   const resolve = (): void => late.resolve(result);
-  const run: QuietMessage['run'] = (onSent, withdraw) => {
+  const run: OneWriteMessage['run'] = (onSent, withdraw) => {
     if (withdraw !== undefined) late.withdraw = withdraw;
     give?.(onSent);
     resolve();

@@ -27,42 +27,42 @@ import { holdDuring } from '../../core/sends/recovery-link.js';
 import { frames, openFrame, outside } from '../../core/state/frames.js';
 import { insertCompleted } from '../../core/state/incomplete-rows.js';
 import { nameOf } from '../../core/state/scope.js';
-import type { Frame, Quiet, QuietMessage, Scope } from '../../core/state/scope.js';
+import type { Frame, OneWrite, OneWriteMessage, Scope } from '../../core/state/scope.js';
 import { isCalledInFailurePath } from './failure-path.js';
 import { HeldOutput } from './held-output.js';
 import { Backstop } from './idle-timer.js';
 import { LastWrite } from './last-write.js';
-import { QuietLease } from './lease.js';
-import type { QuietLender } from './lease.js';
+import { OneWriteLease } from './lease.js';
+import type { OneWriteLender } from './lease.js';
 import { storeApart } from '../../core/connection/lock-timeout.js';
 import { mayHoldWrite } from './may-hold.js';
-import { QuietOuter } from './outer-messages.js';
+import { OneWriteOuter } from './outer-messages.js';
 import type { OwnTransaction } from './own-transaction.js';
 import { ProtectionCheck } from './protection-check.js';
 import type { Measured } from './protection-check.js';
-import { QuietSends } from '../../core/capture/ordered-sends.js';
+import { OneWriteSends } from '../../core/capture/ordered-sends.js';
 import type { Stored } from '../../core/capture/ordered-sends.js';
-import { isWrite, QuietTransaction } from './transaction.js';
+import { isWrite, OneWriteTransaction } from './transaction.js';
 import { WaitingMessages } from './waiting-messages.js';
 
 /** Decides when a scope of one write commits, and where its messages are stored. Among the runtime's sources, this folder's README describes its states. */
-export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
+export class OneWriteScope implements OneWrite, PoolScope, OneWriteLender<Connection> {
   readonly isQuiet = true;
   usesDatabase = false;
 
   // Where the last write is. It has committed unless one of the first three is open.
   /** Open in the state "held". */
-  private quietTransaction: QuietTransaction<Connection> | null = null;
+  private quietTransaction: OneWriteTransaction<Connection> | null = null;
   /** Set in the state "own transaction". */
   own: OwnTransaction<Connection> | null = null;
   /** Has a current transaction in the state "outer transaction". */
-  private readonly outer = new QuietOuter();
+  private readonly outer = new OneWriteOuter();
   private readonly lastWrite = new LastWrite();
   private readonly output: HeldOutput;
 
   // Where the messages are: waiting for the commit, and then being sent.
   private readonly waiting = new WaitingMessages();
-  private readonly sends = new QuietSends();
+  private readonly sends = new OneWriteSends();
   private readonly protection: ProtectionCheck;
 
   // Who uses the scope's connection.
@@ -141,7 +141,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (!this.holdsWrites) return null;
     const isUnused = this.leases.size === 0 && this.own === null && !this.hasBegun && this.turns.isFree;
     if (this.quietTransaction === null || (isUnused && this.quietTransaction.shared.pool !== pool))
-      this.quietTransaction = new QuietTransaction(new SharedConnection<Connection>(pool, this.scope), {
+      this.quietTransaction = new OneWriteTransaction(new SharedConnection<Connection>(pool, this.scope), {
         output: this.output,
         commit: (reason) => this.commit(reason),
         onWrite: () => this.protection.forgetCommit(),
@@ -152,7 +152,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const isSameDatabase = (this.hasBegun || pool.isInterchangeable === true) && shared.pool.database === pool.database;
     if (shared.pool !== pool && !isSameDatabase) return null;
     if (isUnused && this.outer.current === null) this.isParallel = false;
-    const lease = new QuietLease<Connection>(this, this.quietTransaction, beforeRelease);
+    const lease = new OneWriteLease<Connection>(this, this.quietTransaction, beforeRelease);
     this.usesDatabase = true;
     this.leases.add(lease);
     return { lease, shared } as unknown as Borrowed<Real>;
@@ -270,7 +270,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     return !this.hasBegun && this.outer.current !== null && (this.outer.isCurrentOwn || options.inTransaction === true);
   }
 
-  add(message: QuietMessage): void {
+  add(message: OneWriteMessage): void {
     this.sends.number(message);
     this.protection.notePublish(message);
     if (this.lastWrite.doubt !== null && !isCalledInFailurePath()) this.onLoss(this.lastWrite.doubt.error);
@@ -291,14 +291,14 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   /** Under any protection but `all-writes`, a message may announce a write from before the scope. */
-  private announcesRollBack(message: QuietMessage): boolean {
+  private announcesRollBack(message: OneWriteMessage): boolean {
     if (!this.lastWrite.isRolledBack || message.isCall === true || message.isMade === true) return false;
     if (this.lastWrite.mayAnnounceKeptWrite(message.rows)) return false;
     return this.protection.findStated(message) === 'all-writes' && !isCalledInFailurePath();
   }
 
   /** Lets a message wait for the commit that it belongs to. */
-  private place(message: QuietMessage): void {
+  private place(message: OneWriteMessage): void {
     const { current } = this.outer;
     if (this.isOpen && this.isInTransaction(message.frame)) {
       // A mock has been called already, and its caller must not wait for the commit.
@@ -316,12 +316,12 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   /** With a stated gap, a message's write may have committed before the scope. */
-  private mayFollowWrite(message: QuietMessage): boolean {
+  private mayFollowWrite(message: OneWriteMessage): boolean {
     return this.lastWrite.hasCommitted || this.protection.findStated(message) === 'gap';
   }
 
   /** Stores a message in a transaction on another connection, and sends it after that has committed. */
-  private follow(outer: OuterTransaction, message: QuietMessage): void {
+  private follow(outer: OuterTransaction, message: OneWriteMessage): void {
     const { rows, report } = this.protection.measure([message], true);
     report();
     let [isStored, isDue] = [true, true];
@@ -333,11 +333,11 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const traced = this.outer.isCurrentOwn ? [] : [message];
     const insert: Work = (handle) => insertCompleted(handle, rows).then(() => outer.traceRows(traced));
     if (rows.length > 0) void outside(() => this.outer.run(outer, insert).catch(onFailure));
-    const send = (given: QuietMessage, where: Stored): void => {
+    const send = (given: OneWriteMessage, where: Stored): void => {
       if (isDue) this.sends.add([logged(given)], isStored ? where : null);
       isDue = false;
     };
-    const afterCommit = async (): Promise<readonly QuietMessage[]> => {
+    const afterCommit = async (): Promise<readonly OneWriteMessage[]> => {
       send(message, this.storedIn(outer.pool));
       await this.sends.made;
       // A scope that goes on waits at its end.
@@ -386,7 +386,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     }
   }
 
-  private rejectPublishes(messages: readonly QuietMessage[], error: unknown): void {
+  private rejectPublishes(messages: readonly OneWriteMessage[], error: unknown): void {
     for (const { caller } of messages) caller?.reject(error);
     if (messages.some(({ caller, mode }) => caller !== undefined && mode !== 'unawaited')) this.output.forgetLoss();
   }
@@ -404,7 +404,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   /** Stores the rows and commits. Resolves to null if no row is stored. Rejects only if writes are lost. */
   private async store(
-    messages: readonly QuietMessage[],
+    messages: readonly OneWriteMessage[],
     rows: Measured['rows'],
     outer: OuterTransaction | null,
   ): Promise<Stored | null> {
@@ -484,7 +484,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   async endOwn(own: OwnTransaction<Connection>, kind: 'commit' | 'rollBack'): Promise<boolean> {
-    const transaction = this.quietTransaction as QuietTransaction<Connection>;
+    const transaction = this.quietTransaction as OneWriteTransaction<Connection>;
     const { shared } = transaction;
     const rollBack = (): Promise<void> => own.outer.run({ kind: 'rollBack' }, () => shared.rollBack());
     if (own.hasWritten || kind === 'rollBack') this.protection.forgetCommit();
@@ -514,7 +514,10 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   /** Where it can, it leaves the transaction open for a message that follows. */
-  private async commitOwn(own: OwnTransaction<Connection>, transaction: QuietTransaction<Connection>): Promise<void> {
+  private async commitOwn(
+    own: OwnTransaction<Connection>,
+    transaction: OneWriteTransaction<Connection>,
+  ): Promise<void> {
     const { shared } = transaction;
     if (!own.hasWritten) return shared.commit();
     await shared.restoreSettings(own.settings);
@@ -594,6 +597,6 @@ function outlivesCommit({ dialect, isInterchangeable }: Pool): boolean {
 }
 
 /** Makes a send log its error instead of throwing. After its own commit, the handler would mistake the error for a rollback. */
-function logged(message: QuietMessage): QuietMessage {
+function logged(message: OneWriteMessage): OneWriteMessage {
   return message.mode === 'awaited' ? { ...message, mode: 'caught' } : message;
 }

@@ -7,8 +7,8 @@ namespace Outboxify\Bundle\Messenger;
 use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Scope\LegacySends;
 use Outboxify\Bundle\Scope\OutsideFlush;
-use Outboxify\Bundle\Scope\QuietPublish;
-use Outboxify\Bundle\Scope\QuietScopes;
+use Outboxify\Bundle\Scope\OneWritePublish;
+use Outboxify\Bundle\Scope\OneWriteScopes;
 use Outboxify\Bundle\Scope\Scope;
 use Outboxify\Bundle\Scope\Scopes;
 use Outboxify\Bundle\Settings;
@@ -20,8 +20,8 @@ use Symfony\Component\Messenger\Event\MessageSentToTransportsEvent;
 use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 
-/** @internal stands in for Messenger's transports in a default scope */
-final class QuietSenders
+/** @internal stands in for Messenger's transports in a scope of one write */
+final class OneWriteSenders
 {
     /** @var \WeakMap<object, \Closure> by message, how Messenger postpones its send */
     public \WeakMap $postponed;
@@ -29,11 +29,11 @@ final class QuietSenders
     /** How many envelopes have passed their bus's middleware. */
     public int $taken = 0;
 
-    /** Whether the innermost dispatch only sends, and began in a default scope without a transaction. */
+    /** Whether the innermost dispatch only sends, and began in a scope of one write without a transaction. */
     private bool $isPlainSend = false;
 
     public function __construct(
-        private QuietScopes $quietScopes,
+        private OneWriteScopes $oneWriteScopes,
         private Scopes $scopes,
         private LegacySends $legacySends,
         private DeduplicationLocks $locks,
@@ -55,16 +55,16 @@ final class QuietSenders
         // Another environment, or the header `X-Bus-Transport`, may send a mail at once, which is an outside call.
         $isMail = $envelope->getMessage() instanceof SendEmailMessage;
         if ($isMail && $isIdle && $this->isActive() && !$transports->isAsynchronous($envelope)) {
-            $this->quietScopes->commitAndSend(reason: 'outside-call');
+            $this->oneWriteScopes->commitAndSend(reason: 'outside-call');
         }
         $isPlainSend = $isIdle && $this->isActive() && $transports->isAsynchronous($envelope);
         $joins = $isPlainSend && $this->isStored($envelope, $transports->routed($envelope));
-        $before = [$this->isPlainSend, $this->quietScopes->isInDispatch];
-        [$this->isPlainSend, $this->quietScopes->isInDispatch] = [$isPlainSend, $before[1] || $isIdle];
+        $before = [$this->isPlainSend, $this->oneWriteScopes->isInDispatch];
+        [$this->isPlainSend, $this->oneWriteScopes->isInDispatch] = [$isPlainSend, $before[1] || $isIdle];
         try {
             return null === $this->scopes->held ? $dispatch() : $this->scopes->held->dispatch($joins, $dispatch);
         } finally {
-            [$this->isPlainSend, $this->quietScopes->isInDispatch] = $before;
+            [$this->isPlainSend, $this->oneWriteScopes->isInDispatch] = $before;
         }
     }
 
@@ -85,19 +85,21 @@ final class QuietSenders
                 ? $this->outsideBusTransaction(fn(): Envelope => $this->publish($listing, $envelope, $brokers))
                 : $envelope;
         }
-        [$scope, $sender, $tracer] = [$this->quietScopes->current(), $brokers[$transport], $this->scopes->tracer];
+        [$scope, $sender, $tracer] = [$this->oneWriteScopes->current(), $brokers[$transport], $this->scopes->tracer];
         $traced = $tracer->addMessage($envelope->getMessage(), $transport);
         if (!$scope->transactions->cover($sender)) {
             $tracer->linkRow($traced, $envelope);
             $send = fn(): Envelope => $this->legacySends->send($envelope, $sender, $transport);
-            $commitAndSend = fn() => $this->quietScopes->commitAndSend(static fn() => $tracer->send([$traced], $send));
+            $commitAndSend = fn() => $this->oneWriteScopes->commitAndSend(
+                static fn() => $tracer->send([$traced], $send),
+            );
 
             return $this->outsideBusTransaction($commitAndSend) ?? $envelope;
         }
         $insert = static function (object $message) use (&$envelope, $tracer, $traced, $sender): void {
             $envelope = $tracer->sendInTransaction($traced, self::withMessage($envelope, $message), $sender);
         };
-        $publish = QuietPublish::create($scope, [$envelope->getMessage()], $insert, null);
+        $publish = OneWritePublish::create($scope, [$envelope->getMessage()], $insert, null);
         // In a caller's transaction, the rollback takes the message back.
         if (0 === $scope->level && isset($this->postponed[$envelope->getMessage()])) {
             $publish->postpone = $this->postponed[$envelope->getMessage()];
@@ -112,7 +114,7 @@ final class QuietSenders
 
     public function isActive(): bool
     {
-        return null !== $this->quietScopes->current();
+        return null !== $this->oneWriteScopes->current();
     }
 
     /** Deletes a message from `doctrine://`. A failure must not hide the error of the handler. */
@@ -141,18 +143,18 @@ final class QuietSenders
     }
 
     /** From Symfony 7.4, Messenger then tells its listeners that the message was sent, and they may act on that. */
-    private function handOver(QuietPublish $publish): void
+    private function handOver(OneWritePublish $publish): void
     {
-        $this->quietScopes->publish($publish);
+        $this->oneWriteScopes->publish($publish);
         if (true === $this->events?->hasListeners(MessageSentToTransportsEvent::class)) {
-            $this->quietScopes->commitAndSend(reason: 'outside-call');
+            $this->oneWriteScopes->commitAndSend(reason: 'outside-call');
         }
     }
 
     /** @param SenderInterface[] $senders */
     private function isStored(Envelope $envelope, array $senders): bool
     {
-        $transactions = $this->quietScopes->current()->transactions;
+        $transactions = $this->oneWriteScopes->current()->transactions;
         $isOwnTable = static fn(object $sender): bool => $sender instanceof CapturingSender &&
             $transactions->cover($sender->transport);
 
@@ -202,7 +204,7 @@ final class QuietSenders
                 array_shift($publish->destinations);
             }
         };
-        $publish = QuietPublish::create($scope, [$message], $store, $send);
+        $publish = OneWritePublish::create($scope, [$message], $store, $send);
         $publish->destinations = $names;
         $publish->postpone = $this->postponed[$message] ?? null;
         if (DeduplicationLocks::areTakenBy($envelope)) {
