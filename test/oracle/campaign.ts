@@ -43,7 +43,7 @@ export interface Batch {
   readonly renames?: boolean;
   /** How many failing programs are shrunk. */
   readonly shrink?: number;
-  /** Changes each rewritten file, to show that the oracle notices. */
+  /** Changes each rewritten file and the runtime's build, to show that the oracle notices. */
   readonly sabotage?: (text: string) => string;
   /** Allows no difference for a question that was answered, to show that the question is needed. */
   readonly ignoresAnswers?: boolean;
@@ -126,7 +126,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
   const allowances = { hasSavepoints: engine !== 'mongodb', keepsSendErrors: batch.by === 'tool' };
   const database = await createDatabase(engine, batch.serverUrl);
   const { nodeHooks = process.env['OUTBOX_NODE_HOOKS'] } = batch;
-  const host = await createHost(setting, base, { database, prisma, programs, nodeHooks });
+  const host = await createHost(setting, base, { database, prisma, programs, nodeHooks, sabotage });
 
   const check = async (program: Program, rewrite: Rewrite): Promise<Failure | null> => {
     if ('refusal' in rewrite) return null;

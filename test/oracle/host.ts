@@ -130,7 +130,14 @@ export async function createHost(
     prisma,
     programs,
     nodeHooks = 'on',
-  }: { database: TestDatabase; prisma: string; programs: readonly Program[]; nodeHooks?: string },
+    sabotage = (text) => text,
+  }: {
+    database: TestDatabase;
+    prisma: string;
+    programs: readonly Program[];
+    nodeHooks?: string;
+    sabotage?: (text: string) => string;
+  },
 ): Promise<Host> {
   const folder = createFolder(setting.syntax.tool);
   // The runtime takes a file below `node_modules`, where `folder` is, for a package's.
@@ -207,7 +214,8 @@ export async function createHost(
     const require = (specifier: string): unknown =>
       specifier.startsWith('.') ? loadRuntime(path.join(file, '..', specifier)) : loadPackage(specifier);
     const scope = { module, exports: module.exports, require, ...globals };
-    compileFunction(readFileSync(file, 'utf8'), Object.keys(scope), { filename: file })(...Object.values(scope));
+    const text = sabotage(readFileSync(file, 'utf8'));
+    compileFunction(text, Object.keys(scope), { filename: file })(...Object.values(scope));
     return module.exports;
   };
   forgetRuntimes();

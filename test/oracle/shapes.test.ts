@@ -54,7 +54,7 @@ describe.skipIf(!postgres.available)('the oracle of default scopes', () => {
         ? spellOut(text)
             .replace(guard, replacement)
             .replace('await commitSoFar();', rule === 'other-visible-rows' ? '' : '$&')
-        : text.replace('output.holds.add(this);', rule === 'other-visible-rows' ? '' : '$&');
+        : text.replace(/\w+\.output\.holds\.add\(this\);/, rule === 'other-visible-rows' ? '' : '$&');
     const { failures } = await runBatch({ ...batch, programs: [programOf(...body)], sabotage });
     expect(failures.map(ruleOf)).toEqual([rule]);
   });
@@ -110,7 +110,7 @@ describe.skipIf(!postgres.available)('the oracle of one transaction, with every 
 
   it.each([
     ['rolls back the record of a failure', ', keep: true', '', 'work-not-kept'],
-    ['records a delivery whose work was only kept', 'await forgetDelivery(', 'void (', 'other-rows'],
+    ['records a delivery whose work was only kept', /await \(0, \w+\.forgetDelivery\)\(/, 'void (', 'other-rows'],
   ])('fails for code that %s', async (_, guard, replacement, rule) => {
     const sabotage = (text: string): string => text.replace(guard, replacement);
     expect((await runBatch({ ...batch, programs: [job], sabotage })).failures.map(ruleOf)).toEqual([rule]);
