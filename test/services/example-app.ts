@@ -3,6 +3,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, symlinkSync,
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished } from 'vitest';
+import { installRuntime } from '../../scripts/installed-runtime.mjs';
 import { temporaryProject } from '../project.js';
 import { runOk } from '../command-line.js';
 import { eventually, freePort } from './relay/relay-kit.js';
@@ -18,11 +19,17 @@ export interface Started {
 export function linkPackages(root: string, tools: readonly string[]): void {
   const manifest = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8')) as Record<string, object>;
   for (const dependency of Object.keys({ ...manifest['dependencies'], ...manifest['devDependencies'] })) {
+    if (dependency.startsWith('@outboxify/')) {
+      installRuntime(root, dependency);
+      continue;
+    }
     const installed = [...tools, '.'].map((each) => path.resolve(each, 'node_modules', dependency)).find(existsSync);
     const link = path.join(root, 'node_modules', dependency);
     mkdirSync(path.dirname(link), { recursive: true });
     symlinkSync(installed ?? expect.unreachable(`'${dependency}' is not installed`), link, 'junction');
   }
+  // A later set-up adds this one.
+  installRuntime(root);
 }
 
 /** A copy of a service of `fixtures/apps`, with its packages linked in. */

@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { promisify } from 'node:util';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { outboxify } from '../../cli/in-process.js';
 import { generateClient, itemModels } from '../../drivers/prisma-client.js';
 import { temporaryProject } from '../../project.js';
@@ -178,6 +179,7 @@ export async function prepareService(stack, scenarios, form, libraries) {
     mkdirSync(path.dirname(link), { recursive: true });
     symlinkSync(target, link, 'junction');
   }
+  installRuntime(cwd);
   const readPatch = (scenario) => {
     const name = nameHandler(scenario, scenario.writes[0]);
     const isExplicit = readFileSync(path.join(cwd, `src/${name}.js`), 'utf8').includes('outboxEvent(');

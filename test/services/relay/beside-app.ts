@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import path from 'node:path';
 import ts from 'typescript';
 import { onTestFinished } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { renderAll } from '../../outbox-code/render.js';
 import { transpile } from '../../transpile.js';
 
@@ -130,5 +131,6 @@ export function buildBusyApp(nest: 10 | 11): string {
     link(`@nestjs/${name}`, nest === 10 ? `nest-10-${name}` : undefined);
   for (const name of ['config', 'schedule', 'bullmq', 'bull-shared', 'typeorm']) link(`@nestjs/${name}`);
   for (const name of ['nestjs-rabbitmq', 'nestjs-discovery']) link(`@golevelup/${name}`);
+  installRuntime(folder);
   return folder;
 }
