@@ -153,19 +153,18 @@ describe('below the floor', () => {
 
 describe('the package', () => {
   const tsconfig = (target: string): Files => ({ 'tsconfig.json': { compilerOptions: { target } } });
-  const takesPackage = ({ files }: { files: { path: string }[] }): boolean =>
-    !files.some((file) => file.path.includes('/runtime/'));
 
-  test.each<[object, Files, boolean]>([
-    [{ typescript: '^3.9.0' }, tsconfig('es2017'), true],
-    [{ '@types/node': '^12.0.0' }, tsconfig('es2017'), true],
-    [{}, { ...tsconfig('esnext'), '.nvmrc': '14' }, true],
-    [{ typescript: '^4.0.0' }, { ...tsconfig('es2020'), '.nvmrc': '14' }, false],
-  ])('is taken for %j and %j: %s', async (dependencies, files, isTaken) => {
-    expect(takesPackage(await open(dependencies, files, 'ts').run(migrate))).toBe(isTaken);
+  test.each<[object, Files]>([
+    [{ typescript: '^3.9.0' }, tsconfig('es2017')],
+    [{ '@types/node': '^12.0.0' }, tsconfig('es2017')],
+    [{}, { ...tsconfig('esnext'), '.nvmrc': '14' }],
+    [{ typescript: '^4.0.0' }, { ...tsconfig('es2020'), '.nvmrc': '14' }],
+  ])('is taken for %j and %j', async (dependencies, files) => {
+    const setUp = await open(dependencies, files, 'ts').run(migrate);
+    expect([setUp.outcome, messages(setUp)]).toEqual(['dry-run', expect.stringContaining('as a package')]);
   });
 
-  test("is taken where the project's compiler rejects a copy", async () => {
+  test('is started by code that passes isolatedDeclarations', async () => {
     const { cwd, run } = open(
       {},
       {
@@ -184,7 +183,7 @@ describe('the package', () => {
     );
     symlinkSync(path.resolve('node_modules'), path.join(cwd, 'node_modules'), 'junction');
     const setUp = await run(migrate);
-    expect([takesPackage(setUp), messages(setUp)]).toEqual([true, expect.stringContaining('rejects a copy')]);
+    expect([setUp.outcome, messages(setUp)]).toEqual(['dry-run', expect.not.stringContaining('rejects')]);
   });
 
   test('is packed and committed for the target ES5, which stays', async () => {
@@ -204,18 +203,11 @@ describe('the package', () => {
     expect((await run('rewrite lend --to dual-publish')).outcome).toBe('dry-run');
   });
 
-  test.each([
-    ['goes to a service that other code imports', 'loans/', '@outboxify/runtime'],
-    [
-      'is no way out for such a service if another one needs it too',
-      '',
-      "old-compiler  A copy of the runtime needs a target of ES2015 or later in 'tsconfig.json'",
-    ],
-  ])('%s', async (_, folder, text) => {
+  test('goes under a name of its own to a service that other code imports', async () => {
     const cwd = temporaryProject(
       texts({
         'package.json': { workspaces: ['*'] },
-        [`${folder}tsconfig.json`]: tsconfig('es5')['tsconfig.json'],
+        ...tsconfig('es5'),
         'desk/package.json': { name: 'desk', dependencies: { loans: '*' } },
         'desk/index.ts': "import 'loans';",
         'loans/package.json': {
@@ -228,7 +220,7 @@ describe('the package', () => {
       }),
     );
     const { stdout } = await outboxify([...migrate.split(' '), '--service', 'loans'], { cwd });
-    expect(stdout).toContain(text);
+    expect(stdout).toContain('"@outboxify/runtime-loans": "file:');
   });
 });
 
@@ -254,7 +246,10 @@ test('set-up takes no compiled file beside its source for a second pool', async 
     'ts',
   );
   const { files } = await run(migrate);
-  expect(files.filter(({ change }) => change === 'modified')).toMatchObject([{ path: 'src/lend.ts' }]);
+  expect(files.filter(({ change }) => change === 'modified')).toMatchObject([
+    { path: 'src/lend.ts' },
+    { path: 'package.json' },
+  ]);
 });
 
 test("set-up says where the outbox is if a variable names MongoDB's database", async () => {

@@ -4,6 +4,7 @@ import { withLineEndsOf } from '../../core/line-ends.js';
 import { findEntry, isExported } from '../../workspace/entry.js';
 import { pathInLayout, type Layout } from '../../workspace/layout.js';
 import type { Change } from '../../workspace/sink.js';
+import { findTsconfig } from '../../workspace/tsconfig.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import type { Exported } from './entry.js';
@@ -25,7 +26,7 @@ const ABOUT = [
   '// OUTBOX_RECOVERY=off turns that off. A cron job can call recoverOnce().',
   '// Optional later steps, such as `outboxify relay`, set the options.',
 ];
-const START = "recoverOnce = startRecovery({ relay: 'none' });";
+const START = "startRecovery({ relay: 'none' });";
 
 const RELAY = /(\brelay:\s*['"])(\w+)/;
 
@@ -72,10 +73,13 @@ export function planRecoveryStart(workspace: Workspace, service: ServiceConfig):
   const before = workspace.read(file) ?? '';
   const style = codeStyleOf(workspace, service);
   const from = specifierInLayout(style, file, pathInLayout(service, 'recovery/start'));
+  const needsType =
+    file.endsWith('.ts') && findTsconfig(workspace, service.outbox)?.options.isolatedDeclarations === true;
+  const type = needsType ? ': () => Promise<number>' : '';
   const lines =
     style.language === 'cjs'
-      ? [`const { startRecovery } = require('${from}');`, '', ...ABOUT, `exports.${START}`]
-      : [`import { startRecovery } from '${from}';`, '', ...ABOUT, `export const ${START}`];
+      ? [`const { startRecovery } = require('${from}');`, '', ...ABOUT, `exports.recoverOnce = ${START}`]
+      : [`import { startRecovery } from '${from}';`, '', ...ABOUT, `export const recoverOnce${type} = ${START}`];
   const settings = /^.*runtime-settings.*\n/m.exec(before);
   const at = settings === null ? 0 : settings.index + settings[0].length;
   const quoted = lines.join('\n').replaceAll("'", settings?.[0].includes('"') === true ? '"' : "'");
