@@ -23,7 +23,7 @@ export const endToEnd = [
   'test/rewrite/typescript/writing/{imports,publish-shapes,publish-side,readable-diffs,small-diffs}.test.ts',
   'test/runtime/delivery/simulation.test.ts',
   'test/scan/{after-edit,cache,cut-short,mutations,robustness}.test.ts',
-  'test/set-up/{bundle,places,project-tools,shared-library,shared-runtime,symfony-layouts,workspace}.test.ts',
+  'test/set-up/{bundle,places,project-tools,several-services,shared-library,symfony-layouts,workspace}.test.ts',
 ];
 
 /**

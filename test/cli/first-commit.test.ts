@@ -124,7 +124,7 @@ test(
       expect(git('status', '--short')).toBe('');
     };
 
-    await run('init --runtime package');
+    await run('init');
     await run(`${migrate} --service a`);
     expect(committed()).toEqual(expect.arrayContaining(['outboxify.json', tarball, '.dockerignore']));
     expect(read('apps/a/Dockerfile')).toContain(`FROM node:20\nCOPY ${tarball} ./\n`);
@@ -153,7 +153,7 @@ test.each([
 ])('%s updates %s, given %j', async (name, file, lock, flags) => {
   const { git, run, standIn } = open(temporaryProject({ ...service('a'), ...unusedTarball, [file]: lock }));
   standIn(name, `grep -q ${tarball} package.json && echo "# $*" >> ${file}`);
-  await run('init --runtime package');
+  await run('init');
   await run(migrate);
   expect(git('show', `HEAD:${file}`)).toContain(flags);
 });
@@ -164,7 +164,7 @@ test.each([
 ])('after %j, the lock file is as before and the install is a to-do', async (script, cause) => {
   const { git, run, read, standIn } = open(temporaryProject({ ...service('a'), ...unusedTarball, 'yarn.lock': berry }));
   standIn('yarn', script);
-  await run('init --runtime package');
+  await run('init');
   const printed = await run(migrate);
   expect(printed).toContain(`Run 'yarn install', and commit 'yarn.lock'. It could not be updated, because ${cause}`);
   expect(printed).toContain('Next: install your dependencies, and then');
@@ -175,7 +175,7 @@ test.each([
 test('Yarn 1 is not run, since it would install everything', async () => {
   const { run, read, standIn } = open(temporaryProject({ ...service('a'), ...unusedTarball, 'yarn.lock': '' }));
   standIn('yarn', 'echo "# installed" >> yarn.lock');
-  await run('init --runtime package');
+  await run('init');
   expect(await run(migrate)).toContain("Run 'yarn install', and commit 'yarn.lock'.");
   expect(read('yarn.lock')).toBe('');
 });
@@ -183,7 +183,7 @@ test('Yarn 1 is not run, since it would install everything', async () => {
 test('the commit takes along what init has written, and stops at any other edit', async () => {
   const files = { ...service('a'), ...unusedTarball, '.prettierrc': '{}', '.prettierignore': 'dist\n' };
   const { cwd, git, run, read, committed } = open(temporaryProject(files));
-  await run('init --runtime package');
+  await run('init');
   const [config, ignored] = [read('outboxify.json'), read('.prettierignore')];
   writeFileSync(path.join(cwd, '.prettierignore'), `${ignored}mine\n`);
   expect(await run(migrate, 2)).toContain("uncommitted changes: '.prettierignore'.");
@@ -194,7 +194,7 @@ test('the commit takes along what init has written, and stops at any other edit'
   expect(git('status', '--short')).toBe('');
 });
 
-test('the applications of a Nest monorepo in a subfolder take the package, and its library keeps a copy', async () => {
+test('the applications of a Nest monorepo in a subfolder share the package, and its library has it under a name of its own', async () => {
   const projects = Object.fromEntries(
     ['apps/api', 'apps/jobs', 'libs/common'].map((root) => [
       path.basename(root),
@@ -214,14 +214,14 @@ test('the applications of a Nest monorepo in a subfolder take the package, and i
     for (const [file, text] of Object.entries(sources)) files[`back/${root}/${file}`] = text;
   }
   const { run, read } = open(temporaryProject(files));
-  const output = await run('init --runtime package');
-  const { services } = JSON.parse(read('outboxify.json'));
-  expect(Object.fromEntries(services.map(({ name, runtimeImport }) => [name, runtimeImport]))).toEqual({
-    back: '@outboxify/runtime',
-    jobs: '@outboxify/runtime',
-    common: undefined,
-  });
-  expect(output).toContain("'common' can be loaded by another service");
+  await run('init');
+  for (const name of ['back', 'jobs', 'common']) await run(`migration outbox --tool sql --service ${name} --write`);
+  const readImport = ({ root }) => /from '(.*)'/.exec(read(`back/${root}/src/outbox/runtime-settings.ts`))?.[1];
+  expect(Object.values(projects).map(readImport)).toEqual([
+    '@outboxify/runtime',
+    '@outboxify/runtime',
+    expect.stringMatching(/^@outboxify\/runtime-.*common$/),
+  ]);
 });
 
 test('a member of a workspace uses the tarball of a package around it', async () => {
@@ -234,7 +234,7 @@ test('a member of a workspace uses the tarball of a package around it', async ()
       [`back/${tarball}`]: unusedTarball[tarball],
     }),
   );
-  await run('init --runtime package');
+  await run('init');
   for (const name of ['back', 'jobs']) await run(`${migrate} --service ${name}`);
   expect(git('ls-files', '*.tgz')).toBe(`back/${tarball}`);
   expect(JSON.parse(read('back/jobs/package.json')).dependencies['@outboxify/runtime']).toBe(`file:../${tarball}`);
@@ -246,11 +246,10 @@ const withFields = (fields: object): Files => ({
   './package.json': JSON.stringify({ name: 'a', dependencies: { pg: '*', bull: '*' }, ...fields }),
 });
 
-test('the wizard takes a copy if an install may lack the tarball, and says why', async () => {
+test('the wizard says which install may lack the tarball', async () => {
   const project = open(temporaryProject({ ...nest, ...deploy }));
-  expect(await setUpInWizard(project)).toContain("comes as a copy, because 'deploy.sh'");
-  expect(project.git('ls-files')).toContain('outbox/runtime/');
-  expect(project.read('package.json') + project.read('Dockerfile')).not.toContain(tarball);
+  expect(await setUpInWizard(project)).toMatch(/Check\s+'deploy.sh'/);
+  expect(project.read('package.json')).toContain(tarball);
 });
 
 test("the to-dos name what is not mended, then the install, and git keeps the tarball's bytes", async () => {
@@ -259,7 +258,7 @@ test("the to-dos name what is not mended, then the install, and git keeps the ta
     temporaryProject({ ...files, 'yarn.lock': berry, '.gitattributes': '* text eol=lf' }),
   );
   standIn('yarn', 'echo "# locked" >> yarn.lock');
-  await run('init --runtime package');
+  await run('init');
   expect(await run(migrate)).toMatch(
     /needs the file .*Check 'deploy.sh'[^]*Run 'yarn install'. outboxify has only updated/,
   );
@@ -275,13 +274,21 @@ test.each([
   [{ files: ['src'], scripts: { start: 'node src' } }, false],
   [{ main: 'src/index.js', scripts: { start: 'node src' } }, true],
   [{ main: 'src/index.js', private: true }, true],
-])('a manifest with %j may depend on the tarball: %s', async (fields, isTaken) => {
-  const { run, read } = open(temporaryProject(withFields(fields)));
-  expect((await run('init --runtime package')).includes('may be published')).toBe(!isTaken);
-  expect(read('outboxify.json').includes('@outboxify/runtime')).toBe(isTaken);
-});
+])(
+  'a manifest with %j is that of an application, which need not bundle the runtime: %s',
+  async (fields, isApplication) => {
+    const { run, read } = open(temporaryProject(withFields(fields)));
+    await run(migrate);
+    const { dependencies, bundleDependencies } = JSON.parse(read('package.json'));
+    const name = isApplication ? '@outboxify/runtime' : '@outboxify/runtime-a';
+    expect([dependencies[name], bundleDependencies]).toEqual([
+      expect.stringMatching(/^file:/),
+      isApplication ? undefined : [name],
+    ]);
+  },
+);
 
-test('a copy passes a hook that allows no warning of ESLint', async () => {
+test('the generated code passes a hook that allows no warning of ESLint', async () => {
   const { cwd, run, committed } = open(
     temporaryProject({
       ...withFields({ 'lint-staged': { '*.js': 'eslint --max-warnings=0' } }),
@@ -290,7 +297,7 @@ test('a copy passes a hook that allows no warning of ESLint', async () => {
   );
   await run(migrate);
   const staged = committed().filter((file) => file.endsWith('.js'));
-  expect(staged.join()).toContain('/runtime/');
+  expect(staged.join()).toContain('src/outbox/index.js');
   expect((await new ESLint({ cwd }).lintFiles(staged)).flatMap(({ messages }) => messages)).toEqual([]);
 });
 

@@ -97,7 +97,7 @@ it.skipIf(!database.available)('services with processes of their own share one p
   expect(JSON.parse(inside.stdout).findings).toMatchObject([{ stage: 'dual-publish' }]);
   install(root);
   await expectAtomic(root, ['bills']);
-  await runOk(root, ['rewrite', 'bills', '--undo', '--write']);
+  await runOk(path.join(root, 'services/bills'), ['rewrite', 'bills', '--undo', '--write']);
   await expectAtomic(root, ['orders']);
 });
 

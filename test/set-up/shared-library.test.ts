@@ -3,6 +3,7 @@ import { existsSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
+import { installRuntime } from '../../scripts/installed-runtime.mjs';
 import { temporaryProject } from '../project.js';
 import { run, runOk } from '../command-line.js';
 import { query } from '../query.js';
@@ -55,6 +56,7 @@ async function announce(topic, body) {
 
 module.exports = { insert, announce };
 `,
+    'all.js': "require('./services/orders/src/place');\nrequire('./services/bills/src/place');\n",
     ...service('orders', range),
     ...service('bills', range),
     'packages/node_modules/kafkajs/index.js': `exports.Kafka = class {
@@ -67,7 +69,7 @@ module.exports = { insert, announce };
 }
 
 async function addOutboxes(root: string): Promise<void> {
-  await runOk(root, ['init', '--no-shared-runtime']);
+  await runOk(root, ['init']);
   // Set-up finds only the pool of 'bills'. The other service needs the library to enlist its query.
   const place = path.join(root, 'services/orders/src/place.js');
   renameSync(place, `${place}.later`);
@@ -109,6 +111,9 @@ describe('a write and a publish in a shared library', { timeout: 120_000 }, () =
     expect(scanned.findings).toMatchObject([{ stage: 'dual-publish' }, { stage: 'dual-publish' }]);
 
     symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
+    // Each service has the package under a name of its own, and the library has none.
+    for (const name of ['orders', 'bills']) installRuntime(path.join(root, 'services'), `@outboxify/runtime-${name}`);
+    expect(readText(root, 'packages/shared/package.json')).not.toContain('@outboxify');
     const options = { cwd: root, env: { DATABASE_URL: database.url, OUTBOX_CLEAR_SENT: 'off' } };
     const { stdout, stderr } = await promisify(execFile)(process.execPath, ['-e', main], options);
     expect(stderr).toBe('');
