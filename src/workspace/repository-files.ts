@@ -13,7 +13,8 @@ export function listRepositoryFiles(workspace: Workspace): readonly string[] {
     ofGit !== ''
       ? ofGit.split('\0').filter((file) => file !== '')
       : globSync('**', { cwd, dot: true, followSymbolicLinks: false, ignore: ['**/{node_modules,.git}/**'] });
-  return [...new Set([...workspace.files(), ...listed])].sort();
+  const remaining = listed.filter((file) => workspace.overlaid?.get(file) !== null);
+  return [...new Set([...workspace.files(), ...remaining])].sort();
 }
 
 /** Returns an empty string for a file that cannot be read. */

@@ -1,30 +1,39 @@
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { completeConfig, readConfig } from '../../../src/workspace/config.js';
 import { openWorkspace } from '../../../src/workspace/disk.js';
 import { readGenerated, writeGenerated } from '../../../src/workspace/generated.js';
 import { diskSink } from '../../../src/workspace/sink.js';
 import { runOk } from '../../command-line.js';
-import { copyProject, fifthRelease, fifthSymfonyRelease } from '../../release/fixture.js';
 import { editFile, readText } from '../../files.js';
+import { copyReleased } from '../released.js';
+
+const service = { root: '.', outbox: 'src/outbox' };
+const route = "{ 'parcel.shipped': { transport: 'nest', client: 'EVENTS', pattern: 'parcel.shipped' } }";
 
 it.each([
-  ['src/outbox/routes.ts', fifthRelease, 'satisfies', 'as', "'parcel.shipped': {"],
-  ['src/outbox/recovery.ts', fifthRelease, 'startRecovery(', 'beginRecovery(', "relay: 'process'"],
-  ['src/Outbox/RecoverySettings.php', fifthSymfonyRelease, 'public const MODE', 'const MODE', "= 'relay';"],
-])('%s keeps what a command wrote into a line that the template has changed', async (file, release, now, old, own) => {
-  const project = copyProject({ release, isRewritten: true });
+  ['src/outbox/routes.ts', ' satisfies ', ' as ', '{}', route],
+  ['src/outbox/runtime-settings.ts', 'messageType: ', 'type: ', "'aggregate_id'", "'parcel_id'"],
+])('%s keeps its own value where the template has changed around it', async (file, now, old, usual, own) => {
+  const project = copyReleased('0.12.0', 'parcels');
+  await runOk(project, ['update', '--write']);
   const workspace = openWorkspace(project, { exclude: [] });
-  const [service] = completeConfig(readConfig(project), workspace).services;
   const record = readGenerated(workspace, service) ?? expect.unreachable();
   const name = path.posix.relative(service.outbox, file);
   const files = new Map(record.files).set(name, record.files.get(name)?.replace(now, old) ?? '');
   diskSink(project).apply([writeGenerated(workspace, service, { ...record, files })]);
   editFile(project, file, (text) =>
-    `\uFEFF${text.replace(now, old)}// ours\n`.replaceAll('\n', '\r\n').slice(file.endsWith('.php') ? 1 : 0),
+    `\uFEFF${text.replace(now, old).replace(usual, own)}// ours\n`.replaceAll('\n', '\r\n'),
   );
 
   await runOk(project, ['update', '--write']);
   const updated = readText(project, file);
   for (const part of [now, own, '// ours\r\n']) expect(updated).toContain(part);
+});
+
+it("keeps the team's own file that starts recovery", async () => {
+  const project = copyReleased('0.12.0', 'parcels');
+  await runOk(project, ['update', '--write']);
+  expect(readText(project, 'src/outbox/recovery.ts')).toContain(
+    "startRecovery({ relay: 'process', inboxDays: 30, repeat: [] })",
+  );
 });

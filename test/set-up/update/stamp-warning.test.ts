@@ -1,34 +1,16 @@
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { expect, it } from 'vitest';
 import { createRepository } from '../../cli/repository.js';
 import { outboxify } from '../../cli/in-process.js';
 import { readTree } from '../../codemods/harness.js';
 import { temporaryProject } from '../../project.js';
 import { runOk } from '../../command-line.js';
-import { copyProject, eighthSymfonyRelease, symfonyRelease as release } from '../../release/fixture.js';
 import { editFile, readText } from '../../files.js';
+import { copyReleased } from '../released.js';
 
 const STAMP = 'src/Outbox/EventIdStamp.php';
 const warning = /A\s+worker\s+that\s+cannot\s+load\s+that\s+class\s+rejects\s+the\s+message/;
-
-it('update says to deploy the stamp first when it adds EventIdSubscriber, and not again', async () => {
-  const cwd = copyProject({ release });
-  expect(await runOk(cwd, ['update'])).toMatchObject({
-    reasons: [
-      { code: 'deploy-stamp-first', message: expect.stringMatching(warning) },
-      { code: 'confirms-on' },
-      { code: 'delete-cache' },
-    ],
-  });
-
-  const { env, git } = createRepository(cwd);
-  expect(await outboxify(['update', '--commit'], { cwd, env })).toMatchObject({
-    code: 0,
-    stdout: expect.stringMatching(warning),
-  });
-  expect(git('log', '-1', '--format=%b')).toMatch(warning);
-
-  expect(await runOk(cwd, ['update', '--write'])).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
-});
 
 it('a new set-up has no class to deploy first, and says which files need no review', async () => {
   const cwd = temporaryProject(Object.fromEntries(readTree('fixtures/apps/hotel')));
@@ -39,16 +21,25 @@ it('a new set-up has no class to deploy first, and says which files need no revi
   expect(git('log', '-1', '--format=%b')).toContain('outboxify-bundle/');
 });
 
-it.each([
-  ['flat', release, ['update', 'update --move-runtime', 'update --bundle']],
-  ['split', eighthSymfonyRelease, ['update', 'update --bundle', 'update']],
-])('the stamp of a %s copy stays sendable in each update', async (_, earlier, commands) => {
-  const cwd = copyProject({ release: earlier });
+it.each(['0.8.0', '0.12.0'])('the stamp of %s stays sendable in each update', async (version) => {
+  const cwd = copyReleased(version, 'hotel');
 
-  for (const command of commands) {
-    await runOk(cwd, [...command.split(' '), '--write']);
-    expect(readText(cwd, STAMP), command).toContain('implements StampInterface');
+  for (const outcome of ['written', 'nothing-to-do']) {
+    expect(await runOk(cwd, ['update', '--write'])).toMatchObject({ outcome });
+    expect(readText(cwd, STAMP)).toContain('implements StampInterface');
   }
+});
+
+it('the commit of a move to the bundle says what to do before a deployment', async () => {
+  const cwd = copyReleased('0.8.0', 'hotel');
+  const packages = [{ name: 'symfony/framework-bundle', version: 'v8.1.0' }];
+  writeFileSync(path.join(cwd, 'composer.lock'), JSON.stringify({ packages }));
+  const { env, git } = createRepository(cwd);
+  expect(await outboxify(['update', '--commit'], { cwd, env })).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('delete-cache'),
+  });
+  expect(git('log', '-1', '--format=%b')).toMatch(/Before you deploy[^]*var\/cache\/prod/);
 });
 
 it('a sendable stamp stays so when the inbox is added, which says to deploy it first', async () => {

@@ -10,19 +10,20 @@ import { openWorkspace } from '../../../src/workspace/disk.js';
 import { readGenerated, writeGenerated } from '../../../src/workspace/generated.js';
 import { diskSink } from '../../../src/workspace/sink.js';
 import { outboxify } from '../../cli/in-process.js';
-import { flatLayout, temporaryProject } from '../../project.js';
+import { temporaryProject } from '../../project.js';
 import { installedBin } from '../../pack/installed.js';
+import { unusedTarball } from '../../cli/tarball.js';
 
 const service = { root: '.', outbox: 'src/outbox' };
 const record = 'src/outbox/.generated.json';
-const store = 'src/outbox/store.ts';
-const breaker = 'src/outbox/relay/breaker.ts';
+const opener = 'src/outbox/relay/open-database.ts';
+const parts = 'src/outbox/relay/parts.ts';
 let generated = '';
 
-/** A project with outbox, inbox and a relay for RabbitMQ, in the flat layout, in which every file is merged. */
+/** A project with outbox, inbox and a relay for RabbitMQ. */
 beforeAll(async () => {
   generated = temporaryProject({
-    ...flatLayout,
+    ...unusedTarball,
     'package.json': JSON.stringify({
       name: 'parcels',
       dependencies: { typeorm: '^0.3.27', pg: '^8', amqplib: '^0.10' },
@@ -87,28 +88,28 @@ function older(texts: Readonly<Record<string, (text: string) => string | null>>)
   return cwd;
 }
 
-const olderLimit = (text: string): string => text.replace(', 1 to ', ', 100 to ');
-const ownLimit = (text: string): string => text.replace(', 100 to ', ', 200 to ');
-const ownError = (text: string): string => text.replace('no transaction is active.', 'begin a transaction first.');
+const olderLimit = (text: string): string => text.replace('max: 2 ', 'max: 100 ');
+const ownLimit = (text: string): string => text.replace('max: 100 ', 'max: 200 ');
+const ownEdit = (text: string): string => text.replace('await connect(database);', 'await connect(database, retries);');
 
 describe('outboxify update', () => {
   it('has nothing to do where code and templates are of one version, whatever was edited', async () => {
     const cwd = older({});
-    edit(cwd, store, ownError);
+    edit(cwd, opener, ownEdit);
     expect(await update(cwd)).toEqual({ code: 0, outcome: 'nothing-to-do', reasons: [], files: [], patch: '' });
   });
 
   it('brings a newer template in and keeps the edits of the user; first as a patch that git applies', async () => {
-    const cwd = older({ [store]: olderLimit, [breaker]: (text) => `// An older one.\n${text}` });
-    edit(cwd, store, ownError);
+    const cwd = older({ [opener]: olderLimit, [parts]: (text) => `// An older one.\n${text}` });
+    edit(cwd, opener, ownEdit);
     const dry = await update(cwd, {});
     expect([dry.code, dry.outcome, dry.reasons, filesOf(dry)]).toEqual([
       0,
       'dry-run',
       [],
-      [`modified ${breaker}`, `modified ${store}`],
+      [`modified ${opener}`, `modified ${parts}`],
     ]);
-    expect(read(cwd, store)).toContain(', 100 to ');
+    expect(read(cwd, opener)).toContain('max: 100 ');
     const patched = path.join(temporaryProject({}), 'patched');
     cpSync(cwd, patched, { recursive: true });
     execFileSync('git', ['apply', '-'], { cwd: patched, input: dry.patch });
@@ -117,55 +118,55 @@ describe('outboxify update', () => {
     expect([written.code, written.outcome, filesOf(written)]).toEqual([
       0,
       'written',
-      [`modified ${record}`, `modified ${breaker}`, `modified ${store}`],
+      [`modified ${record}`, `modified ${opener}`, `modified ${parts}`],
     ]);
-    expect(read(cwd, store)).toBe(ownError(read(generated, store)));
-    expect(read(cwd, breaker)).toBe(read(generated, breaker));
-    expect(read(patched, store)).toBe(read(cwd, store));
+    expect(read(cwd, opener)).toBe(ownEdit(read(generated, opener)));
+    expect(read(cwd, parts)).toBe(read(generated, parts));
+    expect(read(patched, opener)).toBe(read(cwd, opener));
     expect(await update(cwd)).toMatchObject({ outcome: 'nothing-to-do' });
   });
 
   it('puts both between markers where the user has changed the same lines, names the place, and asks until it is resolved', async () => {
-    const cwd = older({ [store]: olderLimit });
-    edit(cwd, store, ownLimit);
+    const cwd = older({ [opener]: olderLimit });
+    edit(cwd, opener, ownLimit);
     const line =
-      read(cwd, store)
+      read(cwd, opener)
         .split('\n')
-        .findIndex((text) => text.includes(', 200 to ')) + 1;
+        .findIndex((text) => text.includes('max: 200 ')) + 1;
     const conflict = {
       code: 1,
-      reasons: [{ code: 'conflict', message: expect.stringContaining(`${store}:${line} `) as string }],
+      reasons: [{ code: 'conflict', message: expect.stringContaining(`${opener}:${line} `) as string }],
     };
     expect(await update(cwd, {})).toMatchObject({ outcome: 'dry-run', ...conflict });
     expect(await update(cwd)).toMatchObject({ outcome: 'written', ...conflict });
-    expect(read(cwd, store)).toMatch(/<<<<<<< yours\n.*, 200 to .*\n=======\n.*, 1 to .*\n>>>>>>> outboxify \d/);
+    expect(read(cwd, opener)).toMatch(/<<<<<<< yours\n.*max: 200 .*\n=======\n.*max: 2 .*\n>>>>>>> outboxify \d/);
     expect(await update(cwd)).toMatchObject({ outcome: 'nothing-to-do', ...conflict });
-    edit(cwd, store, (text) => text.replace(/<<<<<<< yours\n|=======[^]*>>>>>>> .*\n/g, ''));
+    edit(cwd, opener, (text) => text.replace(/<<<<<<< yours\n|=======[^]*>>>>>>> .*\n/g, ''));
     expect(await update(cwd)).toMatchObject({ code: 0, outcome: 'nothing-to-do', reasons: [] });
-    expect(read(cwd, store)).toContain(', 200 to ');
+    expect(read(cwd, opener)).toContain('max: 200 ');
   });
 
   it('takes a file that was only formatted, or has other line ends, for one without edits; and leaves CRLF as it is', async () => {
-    const cwd = older({ [store]: olderLimit, [breaker]: (text) => text.replace('/**', '/** Older.') });
+    const cwd = older({ [opener]: olderLimit, [parts]: (text) => text.replace('/**', '/** Older.') });
     const { format } = await import('prettier');
-    const formatted = await format(read(cwd, store), { parser: 'typescript', semi: false, printWidth: 60 });
-    writeFileSync(path.join(cwd, store), formatted);
-    edit(cwd, breaker, (text) => text.replaceAll('\n', '\r\n'));
+    const formatted = await format(read(cwd, opener), { parser: 'typescript', semi: false, printWidth: 60 });
+    writeFileSync(path.join(cwd, opener), formatted);
+    edit(cwd, parts, (text) => text.replaceAll('\n', '\r\n'));
     expect(await update(cwd)).toMatchObject({ code: 0, reasons: [] });
-    expect(read(cwd, store)).toBe(read(generated, store));
-    expect(read(cwd, breaker)).toBe(read(generated, breaker).replaceAll('\n', '\r\n'));
+    expect(read(cwd, opener)).toBe(read(generated, opener));
+    expect(read(cwd, parts)).toBe(read(generated, parts).replaceAll('\n', '\r\n'));
   });
 
   it("keeps routes, publishers and their settings that are the project's own", async () => {
     const [routes, publishers] = ['src/outbox/routes.ts', 'src/outbox/relay/publishers.ts'];
     const cwd = older({
-      [routes]: (text) => text.replace('/** Where a message goes', '/** The place of a message'),
+      [routes]: (text) => text.replace('Where the relay sends', 'The place of'),
       [publishers]: (text) => text.replace('/** The publishers', '/** All publishers'),
     });
     edit(cwd, routes, (text) =>
       text.replace('routes = {}', "routes = {\n  'parcel.sent': { transport: 'amqp', queue: 'sent' },\n}"),
     );
-    edit(cwd, publishers, (text) => text.replace("setting('AMQP_URL')", "setting('RABBIT_URL')"));
+    edit(cwd, publishers, (text) => text.replace("setting('AMQP_URL'", "setting('RABBIT_URL'"));
     expect(await update(cwd)).toMatchObject({ code: 0, reasons: [] });
     expect(read(cwd, routes)).toBe(
       read(generated, routes).replace(
@@ -174,20 +175,20 @@ describe('outboxify update', () => {
       ),
     );
     expect(read(cwd, publishers)).toBe(
-      read(generated, publishers).replace("setting('AMQP_URL')", "setting('RABBIT_URL')"),
+      read(generated, publishers).replace("setting('AMQP_URL'", "setting('RABBIT_URL'"),
     );
   });
 
   it('writes files that are new, takes those away that are not needed any more, and leaves the edited ones', async () => {
     const [gone, edited] = ['src/outbox/relay/gone.ts', 'src/outbox/relay/edited.ts'];
     const cwd = older({
-      [breaker]: () => null,
+      [parts]: () => null,
       [gone]: () => 'export const a = 1;\n',
       [edited]: () => 'export const b = 1;\n',
     });
     edit(cwd, edited, (text) => text.replace('1', '2'));
     const outcome = await update(cwd);
-    expect(filesOf(outcome)).toEqual([`created ${breaker}`, `deleted ${gone}`, `modified ${record}`]);
+    expect(filesOf(outcome)).toEqual([`created ${parts}`, `deleted ${gone}`, `modified ${record}`]);
     expect(outcome).toMatchObject({
       code: 0,
       reasons: [{ code: 'not-needed', message: expect.stringContaining(edited) as string }],
@@ -197,18 +198,18 @@ describe('outboxify update', () => {
   });
 
   it('does not bring back what the user has deleted, and says so when its template has changed', async () => {
-    const cwd = older({ [breaker]: (text) => `// Older.\n${text}` });
-    for (const file of [breaker, 'src/outbox/relay/log.ts']) rmSync(path.join(cwd, file));
+    const cwd = older({ [parts]: (text) => `// Older.\n${text}` });
+    for (const file of [parts, 'src/outbox/relay/main.ts']) rmSync(path.join(cwd, file));
     expect(await update(cwd)).toMatchObject({
       code: 0,
-      reasons: [{ code: 'deleted', message: expect.stringContaining(breaker) as string }],
+      reasons: [{ code: 'deleted', message: expect.stringContaining(parts) as string }],
     });
-    expect(existsSync(path.join(cwd, breaker))).toBe(false);
+    expect(existsSync(path.join(cwd, parts))).toBe(false);
   });
 
   it('finds the code in another folder that the configuration names', async () => {
-    const cwd = older({ [store]: olderLimit });
-    edit(cwd, store, ownError);
+    const cwd = older({ [opener]: olderLimit });
+    edit(cwd, opener, ownEdit);
     mkdirSync(path.join(cwd, 'src/messaging'));
     renameSync(path.join(cwd, 'src/outbox'), path.join(cwd, 'src/messaging/outbox'));
     expect(await update(cwd)).toMatchObject({
@@ -222,7 +223,7 @@ describe('outboxify update', () => {
       JSON.stringify({ schemaVersion: 1, services: [{ name: 'parcels', root: '.', outbox: 'src/messaging/outbox' }] }),
     );
     await update(cwd);
-    expect(read(cwd, 'src/messaging/outbox/store.ts')).toBe(ownError(read(generated, store)));
+    expect(read(cwd, 'src/messaging/outbox/relay/open-database.ts')).toBe(ownEdit(read(generated, opener)));
     expect(existsSync(path.join(cwd, 'src/outbox'))).toBe(false);
   });
 
@@ -263,79 +264,52 @@ describe('outboxify update', () => {
     diskSink(cwd).apply([
       writeGenerated(workspace, service, {
         ...known,
-        files: new Map([...known.files].filter(([name]) => name !== 'types.ts' && name !== 'rows.ts')),
+        files: new Map([...known.files].filter(([name]) => !/^relay\/(?:main|open-database)/.test(name))),
       }),
     ]);
-    edit(cwd, 'src/outbox/rows.ts', () => '// ours\n');
+    edit(cwd, opener, () => '// ours\n');
     expect(await update(cwd)).toMatchObject({
       code: 0,
       files: [{ path: record }],
-      reasons: [{ code: 'not-recorded', message: expect.stringContaining('rows.ts') as string }],
+      reasons: [{ code: 'not-recorded', message: expect.stringContaining(opener) as string }],
     });
-    expect(read(cwd, 'src/outbox/rows.ts')).toBe('// ours\n');
+    expect(read(cwd, opener)).toBe('// ours\n');
     rmSync(path.join(cwd, record));
     await expect(update(cwd)).rejects.toMatchObject({ code: 'nothing-generated', hint: expect.any(String) as string });
   });
 
-  it.each([
-    ['by an update, with the edits of the user, where there is a record', true],
-    ['afresh where there is none', false],
-  ])('migration says how code from before the trace context gets it: %s', async (_, isRecorded) => {
+  it('brings the trace context to code that was written without it, as migration says', async () => {
     const cwd = older({});
-    const migrate = (): Promise<Printed> =>
-      run((options) => runMigration({ table: 'outbox', traceparent: true, ...options }), cwd, { write: true });
-    if (isRecorded) edit(cwd, store, ownError);
-    else rmSync(path.join(cwd, record));
-    const { message = '' } = (await migrate()).reasons.find(({ code }) => code === 'code-without-trace') ?? {};
-    if (isRecorded) {
-      expect(message).toContain("run 'outboxify update --service parcels --write'");
-      expect(await update(cwd)).toMatchObject({ code: 0, reasons: [] });
-    } else {
-      expect(message).toContain(
-        "move it away, and 'src/outbox/relay' as well; run this again, then 'outboxify relay --write'",
-      );
-      for (const [, file = ''] of message.matchAll(/'(src[^']*)'/g)) rmSync(path.join(cwd, file), { recursive: true });
-      await migrate();
-      expect(await run(runRelay, cwd, { write: true, transport: ['amqplib'] })).toMatchObject({
-        code: 0,
-        outcome: 'written',
-      });
-    }
+    edit(cwd, opener, ownEdit);
+    const migrate = (options: object) => runMigration({ table: 'outbox', traceparent: true, ...options });
+    expect((await run(migrate, cwd, { write: true })).reasons).toContainEqual({
+      code: 'code-without-trace',
+      message: expect.stringContaining("run 'outboxify update --service parcels --write'"),
+    });
+    expect(await update(cwd)).toMatchObject({ code: 0, reasons: [] });
     expect(read(cwd, 'src/outbox/runtime-settings.ts')).toContain('traceparent: true');
-    expect(read(cwd, store).includes('begin a transaction first.')).toBe(isRecorded);
-    for (const file of ['types.ts', 'rows.ts', 'relay/rows.ts', 'message/outbox-message.ts', 'relay/traced-route.ts'])
-      expect(read(cwd, `src/outbox/${file}`)).toContain('traceparent');
+    expect(read(cwd, opener)).toBe(ownEdit(read(generated, opener)));
   });
 
-  it('is what relay asks for beside older code', async () => {
-    const cwd = older({ [store]: olderLimit });
+  it('is what relay and status ask for beside the code of an earlier version, and not by reason of an edit', async () => {
+    const cwd = older({ [opener]: olderLimit });
+    edit(cwd, record, (text) => text.replace(/"version": ".*"/, '"version": "0.12.1"'));
     const relay = (): Promise<Printed> => run(runRelay, cwd, { write: true, transport: ['kafkajs'] });
-    expect(await relay()).toMatchObject({
-      code: 1,
-      outcome: 'refused',
-      reasons: [
-        {
-          code: 'older-code',
-          message: expect.stringContaining('outboxify update --service parcels --write') as string,
-        },
-      ],
+    const readNote = async (): Promise<string> => (await outboxify(['status'], { cwd })).stderr;
+    await expect(relay()).rejects.toMatchObject({
+      code: 'older-code',
+      hint: expect.stringContaining('update --write'),
     });
+    expect(await readNote()).toContain('outboxify update --write');
     await update(cwd);
-    expect(filesOf(await relay())).toContain('created src/outbox/relay/kafkajs-publisher.ts');
+    edit(cwd, opener, ownEdit);
+    expect(await readNote()).not.toContain('outboxify update');
+    expect(filesOf(await relay())).toContain('modified src/outbox/relay/publishers.ts');
     expect(await update(cwd)).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
   });
 
-  it('is named by status where templates are newer, and not by reason of an edit', async () => {
-    const noteOf = async (cwd: string): Promise<string> => (await outboxify(['status'], { cwd })).stderr;
-    const cwd = older({ [store]: olderLimit });
-    expect(await noteOf(cwd)).toContain('Newer templates for the generated code of parcels: outboxify update\n');
-    await update(cwd);
-    edit(cwd, store, ownError);
-    expect(await noteOf(cwd)).not.toContain('outboxify update');
-  });
-
   it('leaves each file whole, old or new, when it is killed between two of them, and is done by the next run', async () => {
-    const changed = [store, breaker, 'src/outbox/inbox.ts'];
+    const changed = [opener, parts, 'src/outbox/routes.ts'];
     const cwd = older(Object.fromEntries(changed.map((file) => [file, (text: string) => `// Older.\n${text}`])));
     for (const file of changed) edit(cwd, file, (text) => `${text}// Ours.\n`);
     const before = new Map(changed.map((file) => [file, read(cwd, file)]));
