@@ -214,11 +214,9 @@ export async function book() {
     );
     expect(plan).toContain('- [ ] outbox-only: the command appears here once dual-publish is done\n');
     expect(plan).toContain(
-      "- [ ] inbox of `MailController.onPlaced`: by hand, because outboxify cannot verify a rewrite\n  'this.mark(event)'",
+      "- [ ] inbox of `MailController.onPlaced`: by hand, because outboxify cannot verify a rewrite\n  'this.orders.manager.transaction(",
     );
-    expect(plan).toContain(
-      "hand 'event' down to 'MailController.mark', await 'isFirstDelivery' as the first statement of the transaction, with the consumer 'orders.MailController.onPlaced'",
-    );
+    expect(plan).toContain("by hand, or 'isFirstDelivery' for an inbox");
   });
 
   test('--dry-run prints a patch and writes nothing; --output names another file; JSON says what changed', async () => {

@@ -174,7 +174,7 @@ function checkTransactionOptions(code: Code, { node, links }: Chain, frame: Trac
   else
     verdict.refuse('transaction-shape', {
       cause: `${describe(node)} sets options, such as an isolation level, so a scope cannot take it over.`,
-      advice: "Call 'store' inside this transaction by hand.",
+      advice: "Call 'store' inside this transaction by hand, or 'isFirstDelivery' for an inbox.",
     });
 }
 
