@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { outboxify } from '../../cli/in-process.js';
 import { temporaryProject } from '../../project.js';
 import { repetitions } from '../../repetitions.js';
@@ -40,6 +41,7 @@ export async function connect(url: string, useUnifiedTopology: boolean): Promise
 
   beforeAll(async () => {
     symlinkSync(packages.url, path.join(cwd, 'node_modules'), 'junction');
+    installRuntime(path.join(cwd, 'src'));
     for (const line of [
       'init',
       'migration outbox --form captured --write',

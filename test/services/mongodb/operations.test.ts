@@ -6,6 +6,7 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { outboxify } from '../../cli/in-process.js';
 import { temporaryProject } from '../../project.js';
 import { linkPackages } from '../../tools/link.js';
@@ -64,6 +65,7 @@ module.exports = { place, Order };
       env.DATABASE_URL = url.href;
       if (version === '8') linkPackages(cwd, 'mongodb-6');
       else symlinkSync(mongoose5.url, path.join(cwd, 'node_modules'), 'junction');
+      installRuntime(path.join(cwd, 'src'));
       client = new (createRequire(path.join(cwd, 'package.json'))('mongodb').MongoClient)(url.href);
       await client.connect();
       database = client.db();
@@ -112,7 +114,7 @@ module.exports = { place, Order };
         );
         await run('rewrite place --to outbox-only --write');
         const stored = await inService(`await place(3);
-        console.log(JSON.stringify(await require('./src/outbox/runtime/stored-events').storedEvents(mongoose.connection)))`);
+        console.log(JSON.stringify(await require('./src/node_modules/@outboxify/runtime/dist/stored-events').storedEvents(mongoose.connection)))`);
         expect(JSON.parse(stored).map(({ payload }) => JSON.stringify(payload).match(/"number":(\d)/)?.[1])).toEqual([
           '1',
           '2',

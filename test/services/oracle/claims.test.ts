@@ -51,9 +51,9 @@ describe.skipIf(!postgres.available)('a subscriber with a claim', () => {
     load = createRequire(path.join(cwd, 'src/db.js'));
     [{ pool }, outbox] = [load('./db'), load('./outbox')];
     const keep = (line) => logged.push(line);
-    load('./outbox/runtime/telemetry/logger').setLogger({ info: keep, warn: keep, error: keep });
+    outbox.setLogger({ info: keep, warn: keep, error: keep });
     // A delivery that is "killed" only hangs, and must not renew its claim.
-    Object.assign(load('./outbox/runtime/inbox/claim-database').claimLimits, {
+    Object.assign(load('../node_modules/@outboxify/runtime/dist/inbox/claim-database').claimLimits, {
       renewMs: 1e9,
       leaseMs: 600_000,
       pollMs: 5,
@@ -62,7 +62,7 @@ describe.skipIf(!postgres.available)('a subscriber with a claim', () => {
   });
 
   afterAll(async () => {
-    load?.('./outbox/runtime/telemetry/logger').setLogger(undefined);
+    outbox?.setLogger(undefined);
     await pool?.end();
     await database.drop();
   });

@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { project } from '../../rewrite/typescript/publish-kit.js';
 import { generateClient } from '../../drivers/prisma-client.js';
 import { createDatabase } from '../../drivers/server.js';
@@ -32,6 +33,7 @@ function linkPackages(cwd, stack) {
     bullmq: packages.bullmq,
   };
   mkdirSync(path.join(cwd, 'node_modules/@prisma'), { recursive: true });
+  installRuntime(cwd);
   for (const [name, target] of Object.entries(ofPrisma || packages))
     symlinkSync(path.resolve(target), path.join(cwd, 'node_modules', name), 'junction');
 }

@@ -5,6 +5,7 @@ import { mkdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { outboxify } from '../../cli/in-process.js';
 import { repository } from '../../drivers/runtime.js';
 import { createDatabase } from '../../drivers/server.js';
@@ -76,6 +77,7 @@ it.skipIf(!postgres.available || !redis.available)(
     await tool('migration', 'outbox', '--write', '--tool', 'sql', '--database', 'postgresql');
     expect(await tool('rewrite', 'grind', '--to', 'dual-publish', '--write')).toMatchObject({ code: 0 });
     mkdirSync(path.join(cwd, 'node_modules'));
+    installRuntime(cwd);
     for (const name of ['pg', 'bullmq'])
       symlinkSync(path.join(repository, 'node_modules', name), path.join(cwd, 'node_modules', name));
     const run = async (...args: string[]): Promise<unknown> =>

@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { outboxify } from '../../cli/in-process.js';
 import { repository } from '../../drivers/runtime.js';
 import { createDatabase } from '../../drivers/server.js';
@@ -60,7 +61,7 @@ export async function cancel(id) {
     'exports.Kafka = class { producer() { return { send: async ({ topic }) => console.log(topic) }; } };\n',
   'test/run.mjs': `await import(process.argv[3]);
 const [{ db }, { reserve }, { place }] = [await import('db'), await import('stock'), await import('shop')];
-const { withOutbox } = await import('shop/src/outbox/runtime/scope.js');
+const { withOutbox } = await import('shop/src/outbox/index.js');
 const both = (id, amount) => withOutbox({ stage: 'dual-publish', events: [] }, () => reserve(id).then(() => place(id, amount)));
 await reserve('alone');
 await Promise.all([both('good', 1), both('bad', 'no number').catch(() => {})]);
@@ -71,6 +72,7 @@ await db.destroy();
 function install(cwd: string): void {
   symlinkSync(path.join(repository, 'node_modules/knex'), path.join(cwd, 'node_modules/knex'));
   for (const name of ['db', 'stock', 'shop']) symlinkSync(`../packages/${name}`, path.join(cwd, 'node_modules', name));
+  for (const name of ['stock', 'shop']) installRuntime(cwd, `@outboxify/runtime-${name}`);
 }
 
 it.skipIf(!postgres.available)(

@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { outboxify } from '../../cli/in-process.js';
 import { repository } from '../../drivers/runtime.js';
 import { createDatabase, type Engine } from '../../drivers/server.js';
@@ -73,6 +74,7 @@ exports.grind = async function grind(id) {
       code: 0,
     });
     mkdirSync(path.join(cwd, 'node_modules'));
+    installRuntime(cwd);
     for (const name of [driver, 'bullmq']) {
       const folder = name === 'mongodb' ? 'test/tools/mongodb-6/node_modules' : 'node_modules';
       symlinkSync(path.join(repository, folder, name), path.join(cwd, 'node_modules', name));

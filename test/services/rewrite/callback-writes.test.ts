@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { outboxify } from '../../cli/in-process.js';
 import { repository } from '../../drivers/runtime.js';
 import { createDatabase } from '../../drivers/server.js';
@@ -56,6 +57,7 @@ exports.add = function add(id, describe) {
     });
 
     mkdirSync(path.join(cwd, 'node_modules'));
+    installRuntime(cwd);
     for (const name of Object.keys(dependencies))
       symlinkSync(
         path.join(repository, 'node_modules', name === 'mysql' ? 'mysql-classic' : name),

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { outboxify } from '../../cli/in-process.js';
 import { repository } from '../../drivers/runtime.js';
 import { createDatabase } from '../../drivers/server.js';
@@ -114,6 +115,7 @@ test.skipIf(!postgres.available || !redis.available)('rewritten handlers keep wh
   const run = async (...args) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
   const rewrite = (name, ...answers) =>
     run('rewrite', name, '--to', 'dual-publish', '--write', ...answers.flatMap((answer) => ['--answer', answer]));
+  installRuntime(cwd);
   for (const name of ['knex', 'pg', 'bullmq', 'eventemitter2'])
     symlinkSync(path.join(repository, 'node_modules', name), path.join(cwd, 'node_modules', name));
   const outcome = async () => {

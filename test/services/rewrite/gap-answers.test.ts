@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { repository } from '../../drivers/runtime.js';
 import { createDatabase } from '../../drivers/server.js';
 import { temporaryProject } from '../../project.js';
@@ -57,6 +58,7 @@ module.exports = { pool, queue, kept, moved, declared };
 `,
     });
     mkdirSync(path.join(cwd, 'node_modules'));
+    installRuntime(cwd);
     for (const name of Object.keys(dependencies))
       symlinkSync(path.join(repository, 'node_modules', name), path.join(cwd, 'node_modules', name));
     const database = await createDatabase('postgresql', postgres.url);

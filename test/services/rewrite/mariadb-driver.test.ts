@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { Queue } from 'bullmq';
 import { describe, expect, it, type TestContext } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { outboxify } from '../../cli/in-process.js';
 import { repository } from '../../drivers/runtime.js';
 import { createDatabase } from '../../drivers/server.js';
@@ -83,6 +84,7 @@ async function setUp(given: Case, { onTestFinished }: TestContext) {
   const rewritten = await tool('rewrite fire --to dual-publish --write');
   mkdirSync(path.join(cwd, 'node_modules'));
   symlinkSync(path.join(repository, drivers[given.version]), path.join(cwd, 'node_modules/mariadb'));
+  installRuntime(cwd);
   for (const name of ['knex', 'bullmq', '@opentelemetry'])
     symlinkSync(path.join(repository, 'node_modules', name), path.join(cwd, 'node_modules', name));
   const database = await createDatabase('mariadb', mariadb.url);

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { outboxify } from '../../cli/in-process.js';
 import { repository } from '../../drivers/runtime.js';
 import { createDatabase } from '../../drivers/server.js';
@@ -216,6 +217,7 @@ test.skipIf(!postgres.available || !mongodb.available || !redis.available).each(
       'src/handlers.js': `${head}${source}module.exports = { open, rows, close, queue, ${Object.keys(questions).join(', ')} };\n`,
     });
     mkdirSync(path.join(cwd, 'node_modules'));
+    installRuntime(cwd);
     for (const name of Object.keys(dependencies))
       symlinkSync(
         path.join(repository, 'node_modules', name === 'mongodb' ? 'mongodb-6/node_modules/mongodb' : name),

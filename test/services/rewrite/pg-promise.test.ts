@@ -76,7 +76,7 @@ it.skipIf(!redis.available || !database.available)("pg-promise's writes commit w
     db.$pool.options.max = 1;
     await loans.plain('before');
     await drained();
-    await require('./src/outbox/runtime/store/run').run(db.$pool, 'SELECT $1::int', [1]);
+    await require('./node_modules/@outboxify/runtime/dist/run').run(db.$pool, 'SELECT $1::int', [1]);
     return lose(() => db.one('SELECT pg_sleep(60)'));`);
   expect(afterMessage).toBe('ECONNRESET');
 });

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { outboxify } from '../../cli/in-process.js';
 import { closeGaps } from '../../rewrite/typescript/publish-kit.js';
 import { repository } from '../../drivers/runtime.js';
@@ -26,7 +27,7 @@ const tell = (id) => queue.add('added', { id });
 
 const main = `const { close, queue, ...handlers } = require('./src/handlers');
 // A message that gets no connection in time is sent without a row, and a busy machine must not cause that.
-if (require('node:fs').existsSync('src/outbox')) require('./src/outbox/runtime/core/connection/pool').limits.patienceMs = 20000;
+if (require('node:fs').existsSync('src/outbox')) require('./node_modules/@outboxify/runtime/dist/pool/pool').limits.patienceMs = 20000;
 const call = (handler, id) => (handler.length > 1 ? require('node:util').promisify(handler) : handler)(id);
 (async () => {
   const calls = Object.entries(handlers).flatMap(([name, handler]) => Array.from({ length: 12 }, (_, n) => call(handler, name + n)));
@@ -330,6 +331,7 @@ test.skipIf(!postgres.available || !redis.available).each(cases)(
       'src/handlers.js': `${head}${source}module.exports = { close, queue, ${names.join(', ')} };\n`,
     });
     mkdirSync(path.join(cwd, 'node_modules'));
+    installRuntime(cwd);
     for (const name of Object.keys(dependencies))
       symlinkSync(path.join(repository, 'node_modules', name), path.join(cwd, 'node_modules', name));
     const run = async (...args) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);

@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Queue } from 'bullmq';
 import { describe, expect, it, type TestContext } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { outboxify } from '../../cli/in-process.js';
 import { generateClient } from '../../drivers/prisma-client.js';
 import { repository } from '../../drivers/runtime.js';
@@ -190,6 +191,7 @@ exports.fire = async function fire(id) {
   const checked = await tool('check');
   mkdirSync(path.join(cwd, 'node_modules/@kiln/store'), { recursive: true });
   writeFileSync(path.join(cwd, 'node_modules/@kiln/store/index.js'), store);
+  installRuntime(cwd);
   for (const [name, folder = name] of [['pg'], ['bullmq'], ['mongodb', 'mongodb-6/node_modules/mongodb']])
     symlinkSync(path.join(repository, 'node_modules', folder), path.join(cwd, 'node_modules', name));
   const engine = library === 'mongodb' ? 'mongodb' : 'postgresql';

@@ -1,8 +1,7 @@
-import { rmSync } from 'node:fs';
-import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { editFile } from '../../files.js';
 import { query } from '../../query.js';
 import { effectsIn } from '../../symfony/hotel.js';
 import { SymfonyApp, type Server } from '../../symfony/symfony-app.js';
@@ -50,7 +49,7 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     await app.outboxify('init');
     for (const table of ['outbox', 'inbox']) await app.outboxify('migration', table, '--write');
     // Only a project without recovery has a cut-over.
-    rmSync(path.join(app.root, 'src/Outbox/RecoverySettings.php'));
+    editFile(app.root, 'config/packages/outbox.yaml', (text) => text.replace("mode: 'recover'", 'mode: ~'));
     for (const handler of ['GuestController.register', 'RoomService.close'])
       await app.outboxify('rewrite', handler, '--to', 'dual-publish', '--write');
     await app.deploy();
