@@ -323,22 +323,21 @@ export class Parcels {
   }
 }
 `;
-  async function inbox(isolation, form = 'captured') {
+  async function inbox(isolation) {
     const { run } = project(['typeorm', '@nestjs/typeorm', '@nestjs/microservices', 'pg'], {
       'src/app.module.ts': nest('TypeOrmModule', '@nestjs/typeorm'),
       'src/parcels.ts': subscriber(isolation),
     });
-    await run('migration', 'inbox', '--tool', 'sql', '--database', 'postgresql', '--write', '--form', form);
+    await run('migration', 'inbox', '--tool', 'sql', '--database', 'postgresql', '--write', '--form', 'captured');
     return run('inbox', 'Parcels.onPaid', '--transaction');
   }
 
-  it('is a scope, although the explicit form would fit', async () => {
+  it('is a scope', async () => {
     expect((await inbox('')).patch).toContain('await withInbox(');
   });
 
-  it('is refused where only the explicit form would fit', async () => {
+  it('is refused around a transaction with its own isolation', async () => {
     expect(await inbox("'SERIALIZABLE', ")).toMatchObject({ outcome: 'refused' });
-    expect((await inbox("'SERIALIZABLE', ", 'explicit')).patch).toContain('await isFirstDelivery(');
   });
 });
 
@@ -366,6 +365,24 @@ describe('a service whose pool is not joined', () => {
     expect(service.read('src/orders.ts')).not.toContain('enlist');
     expect(await rulesOf(service)).toEqual([]);
     expect(await service.run('update', '--join', '--write')).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
+  });
+
+  it('gets recovery from the next migration once its pool is registered by hand', async () => {
+    const service = project(['pg'], {
+      'src/db.ts': `${pool}export const db = new Pool({ database: 'other' });\nexport const current = process.env.OTHER ? db : pool;\n`,
+      'src/orders.ts': handler.replace('{ pool }', '{ current as pool }'),
+    });
+    const setUp = () => service.run('migration', 'outbox', '--tool', 'sql', '--database', 'postgresql', '--write');
+    expect((await setUp()).reasons).toContainEqual(expect.objectContaining({ code: 'pool-not-joined' }));
+    expect(service.read('src/outbox/index.ts')).not.toContain('startRecovery');
+    service.edit(
+      'src/db.ts',
+      'export const pool = new Pool()',
+      "import { registerDatabase } from './outbox';\nexport const pool = registerDatabase(new Pool())",
+    );
+    expect((await setUp()).reasons).toContainEqual(expect.objectContaining({ code: 'recovery' }));
+    expect(service.read('src/outbox/index.ts')).toContain('recoverOnce = startRecovery(');
+    expect(await setUp()).toMatchObject({ outcome: 'nothing-to-do' });
   });
 
   it('has legacy handlers again once the call is taken out', async () => {

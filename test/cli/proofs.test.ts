@@ -96,7 +96,8 @@ describe.skipIf(process.platform === 'win32')('the result of prove', () => {
       ['src/orders.js', '() => save(id)', '() => save(1)'],
       ['src/orders.js', 'INTO orders', 'INTO sales'],
       ['src/outbox/routes/order-placed.js', 'destinations: [', "destinations: ['other', "],
-      ['src/outbox/runtime/scope/api.js', 'const ', 'let '],
+      ['src/outbox/runtime-settings.js', "outbox: 'outbox'", "outbox: 'events'"],
+      ['package.json', '.tgz', '.1.tgz'],
     ] as const) {
       git('restore', '.');
       edit(file, from, to);

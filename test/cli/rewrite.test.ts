@@ -11,7 +11,6 @@ import { parcelsProject } from './parcels-project.js';
 
 const source = 'src/parcels.service.ts';
 const route = 'src/outbox/routes/parcel-packed.ts';
-const isOutsideRuntime = (file: string): boolean => !file.startsWith('src/outbox/runtime/');
 let folder: string;
 let input: ReadonlyMap<string, string>;
 let printed: string[];
@@ -75,7 +74,6 @@ describe('outboxify rewrite', () => {
         .split('\n')
         .map((line) => line.slice(3))
         .filter(Boolean)
-        .filter(isOutsideRuntime)
         .sort(),
     ).toEqual(['change.patch', 'src/outbox/index.ts', route, source]);
   });
@@ -83,7 +81,7 @@ describe('outboxify rewrite', () => {
   it('answers in JSON', async () => {
     const dry = JSON.parse((await run({ format: 'json' })).out) as ChangeOutcome;
     expect(dry).toMatchObject({ outcome: 'dry-run', reasons: [] });
-    expect(dry.files.filter((file) => isOutsideRuntime(file.path))).toEqual([
+    expect(dry.files).toEqual([
       { path: source, change: 'modified' },
       { path: 'src/outbox/index.ts', change: 'modified' },
       { path: route, change: 'created' },
@@ -123,9 +121,8 @@ describe('outboxify rewrite', () => {
     initRepository();
     await run({ commit: true });
     expect(git('log', '-1', '--format=%s').trim()).toBe('outbox: dual-publish ParcelsService.pack (parcel.packed)');
-    expect(git('show', '--name-only', '--format=').trim().split('\n').filter(isOutsideRuntime).sort()).toEqual([
+    expect(git('show', '--name-only', '--format=').trim().split('\n').sort()).toEqual([
       expect.stringMatching(/^\.outboxify\/undo\/ParcelsService\.pack-[0-9a-f]{8}\.dual-publish\.json$/),
-      'src/outbox/.generated.json',
       'src/outbox/index.ts',
       route,
       source,
@@ -205,8 +202,8 @@ describe('outboxify rewrite', () => {
     await run({ write: true, event: 'parcel.ready', aggregateType: 'Box', aggregateId: 'orderNumber' });
     const text = readFileSync(path.join(folder, source), 'utf8');
     expect(text).toMatch(/\{ aggregateType: 'Box' \}[^]+\{ aggregateId: orderNumber \}/);
-    expect(readFileSync(path.join(folder, 'src/outbox/routes/parcel-ready.ts'), 'utf8')).toContain(
-      "type: 'parcel.ready',\n  transport: 'nest',\n  destinations: ['parcel.packed'],\n  client: 'LOGISTICS',",
+    expect(readFileSync(path.join(folder, 'src/outbox/routes/parcel-ready.ts'), 'utf8')).toMatch(
+      /type: 'parcel.ready',\s+transport: 'nest',\s+destinations: \['parcel.packed'\],\s+client: 'LOGISTICS',/,
     );
   });
 });

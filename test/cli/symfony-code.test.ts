@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { planWiring } from '../../src/outbox-code/symfony/plan-wiring.js';
 import { readSymfonyRecoveryMode } from '../../src/outbox-code/symfony/recovery.js';
 import { readSymfonyRoutes, symfonyRuntimeChanges } from '../../src/outbox-code/symfony/whitelist.js';
@@ -12,7 +13,6 @@ import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { readTree } from '../codemods/harness.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
-import { readSource } from '../../src/outbox-code/common/php-sources.js';
 
 type Files = Readonly<Record<string, string>>;
 
@@ -35,14 +35,16 @@ const messenger = (transports: string): Files => ({
 const base: Files = {
   ...composer(),
   ...messenger("async: 'amqp://localhost'"),
-  'config/packages/doctrine.yaml': 'doctrine:\n  dbal:\n    driver: pdo_pgsql\n',
+  'config/packages/doctrine.yaml': 'doctrine:\n  dbal:\n    driver: pdo_pgsql\n  orm: { auto_mapping: true }\n',
+  'config/bundles.php': "<?php return [FrameworkBundle::class => ['all' => true]];",
   'src/Kernel.php': '<?php\n\nnamespace App;\n\nclass Kernel\n{\n}\n',
 };
 const autowired: Files = {
   'config/services.yaml':
     "services:\n  _defaults:\n    autowire: true\n    autoconfigure: true\n  App\\:\n    resource: '../src/'\n",
 };
-const placed = { root: '.', outbox: 'src/Outbox', runtime: 'src/Outbox/Runtime' };
+const configFile = 'config/packages/outbox.yaml';
+const placed = { root: '.', outbox: 'src/Outbox' };
 
 function project(files: Files = {}) {
   const root = temporaryProject({ ...base, ...files });
@@ -65,7 +67,7 @@ describe('migration', () => {
     const shop = project(composer({}, { 'Legacy\\': 'old/', 'Acme\\Shop\\': 'src/Shop/' }));
     expect(await shop.run('migration', 'outbox', '--write')).toMatchObject({ code: 0 });
     expect(shop.read('src/Shop/Outbox/EventIdStamp.php')).toContain('namespace Acme\\Shop\\Outbox;');
-    expect(shop.read('src/Shop/Outbox/Runtime/Outbox.php')).toContain('namespace Acme\\Shop\\Outbox\\Runtime;');
+    expect(shop.read(configFile)).toContain('stamp_class: Acme\\Shop\\Outbox\\EventIdStamp');
     expect(shop.read('config/packages/outbox.yaml')).toContain("resource: '../../src/Shop/Outbox/'");
   });
 
@@ -73,15 +75,6 @@ describe('migration', () => {
     expect((await project().run('migration', 'inbox', '--write')).stderr).toMatch(
       /does nothing for a message without an id/,
     );
-  });
-
-  test('adds no outbox to the shared classes of an earlier release', async () => {
-    const shop = project();
-    shop.write('src/Outbox/Scope/Scopes.php', '<?php final class Scopes {}');
-    expect(await shop.run('migration', 'outbox', '--write', '--format', 'json')).toMatchObject({
-      code: 1,
-      stdout: expect.stringContaining('older-code'),
-    });
   });
 
   test('adds only the code to a project that has the table, also one without the column delivery', async () => {
@@ -95,7 +88,7 @@ describe('migration', () => {
     const again = await shop.run('migration', 'outbox', '--write');
     expect(again.code).toBe(0);
     expect(again.stdout).not.toMatch(/migrations\/|Entity/);
-    expect([shop.has('src/Outbox/Runtime/Outbox.php'), shop.has('config/packages/outbox.yaml')]).toEqual([true, true]);
+    expect([shop.has('src/Outbox/EventIdStamp.php'), shop.has('config/packages/outbox.yaml')]).toEqual([true, true]);
     expect((await shop.run('migration', 'outbox', '--write')).stdout).toContain('nothing to do');
   });
 
@@ -201,18 +194,18 @@ class Clerk { public function __invoke(Placed $placed): void {} }
   });
 
   test("refuses to build on a class of the project's own, and keeps edits of a generated one", async () => {
-    const shop = project({ 'src/Outbox/Runtime/Outbox.php': '<?php // ours\n' });
+    const shop = project({ 'src/Outbox/EventIdStamp.php': '<?php // ours\n' });
     expect(await shop.run('migration', 'outbox', '--write')).toMatchObject({
       code: 1,
       stdout: expect.stringContaining('file-exists'),
     });
     expect(shop.has('migrations')).toBe(false);
-    shop.remove('src/Outbox/Runtime/Outbox.php');
+    shop.remove('src/Outbox/EventIdStamp.php');
     await shop.run('migration', 'outbox', '--write');
-    const edited = `${shop.read('src/Outbox/Runtime/EventId.php')}// edited\n`;
-    shop.write('src/Outbox/Runtime/EventId.php', edited);
+    const edited = `${shop.read('src/Outbox/EventIdStamp.php')}// edited\n`;
+    shop.write('src/Outbox/EventIdStamp.php', edited);
     expect((await shop.run('migration', 'inbox', '--write')).code).toBe(0);
-    expect([shop.has('src/Outbox/Runtime/Inbox.php'), shop.read('src/Outbox/Runtime/EventId.php')]).toEqual([
+    expect([shop.read(configFile).includes('inbox_table'), shop.read('src/Outbox/EventIdStamp.php')]).toEqual([
       true,
       edited,
     ]);
@@ -221,7 +214,7 @@ class Clerk { public function __invoke(Placed $placed): void {} }
   test("does not take 'eventId' for a message's identity where an entity is called Event", async () => {
     const shop = project({ 'src/Entity/Event.php': '<?php\nnamespace App\\Entity;\n#[ORM\\Entity]\nclass Event {}\n' });
     await shop.run('migration', 'inbox', '--write');
-    expect(shop.read('src/Outbox/OutboxSettings.php')).toContain('PROPERTY = null;');
+    expect(shop.read(configFile)).toMatch(/event_id_property: (?:null|~)/);
   });
 });
 
@@ -250,8 +243,8 @@ describe('wiring by hand', () => {
   test('is asked for where the project has no kernel and no configuration', async () => {
     const shop = project();
     shop.remove('config');
-    expect((await shop.run('migration', 'outbox', '--database', 'postgresql')).stderr).toMatch(
-      /wire-by-hand .*Import that file/,
+    expect((await shop.run('migration', 'outbox', '--database', 'postgresql')).stdout).toMatch(
+      /wire-by-hand .*The list of bundles/,
     );
   });
 });
@@ -292,7 +285,7 @@ describe('relay', () => {
       stderr: expect.stringContaining('ordering'),
     });
     expect(shop.has('deploy')).toBe(false);
-    expect(shop.read('src/Outbox/RecoverySettings.php')).toContain("MODE = 'recover'");
+    expect(shop.read(configFile)).toContain("mode: 'recover'");
   });
 
   test('warns of a serializer that may drop the event id, and is written once', async () => {
@@ -305,13 +298,11 @@ describe('relay', () => {
       shop.write(file, content);
     expect(await shop.run('relay', '--write')).toMatchObject({
       code: 0,
-      stdout: expect.stringMatching(
-        /RecoverySettings\.php[^]*deploy\/outbox-relay\.service[^]*Warning: The transport 'async'/,
-      ),
+      stdout: expect.stringMatching(/outbox\.yaml[^]*deploy\/outbox-relay\.service[^]*Warning: The transport 'async'/),
       stderr: expect.stringMatching(/^(?![^]*cut.over)[^]*restart the Messenger workers/i),
     });
-    expect(readSymfonyRecoveryMode(shop, placed)).toBe('relay');
-    expect(shop.read('src/Outbox/RecoverySettings.php')).toContain("MODE = 'relay';");
+    expect(readSymfonyRecoveryMode(openWorkspace(shop.root, { exclude: [] }), placed)).toBe('relay');
+    expect(shop.read(configFile)).toContain("mode: 'relay'");
     expect((await shop.run('relay', '--write')).stdout).toContain('nothing to do');
     expect((await shop.run('update')).stdout).toContain('up to date');
   });
@@ -327,39 +318,16 @@ describe('a new project with one route, an inbox and a relay', () => {
     return { ...shop, files: (name: RegExp) => [...readTree(shop.root).keys()].filter((file) => name.test(file)) };
   }
 
-  test('has at most 150 lines outside its runtime', async () => {
+  test('has at most 150 lines outside the bundle', async () => {
     const shop = await generate();
-    const own = shop.files(/^src\/Outbox\/(?!Runtime).*php$|outbox\.yaml$/);
+    const own = shop.files(/^src\/Outbox\/.*php$|outbox\.yaml$/);
     expect(own.map(shop.read).join('').split('\n').length).toBeLessThanOrEqual(150);
   });
 
-  test('gets a part only when it asks for it or uses it, and keeps it', async () => {
+  test('gets only the unit that it asks for, also in an update', async () => {
     const shop = await generate();
-    const parts = (): string[] =>
-      shop
-        .files(/OrderedRows|LockLeader|BackPressure|InMemory|ClientCall|outbox-relay\./)
-        .map((file) => path.basename(file))
-        .sort();
-    expect(parts()).toEqual(['outbox-relay.supervisord.conf']);
-    // A team's own implementation of the interface must not need the method.
-    expect(
-      shop
-        .files(/(?:Methods|Interface)\.php$/)
-        .map(shop.read)
-        .join(''),
-    ).not.toMatch(/publishWith|ClientMethods/);
-
-    await shop.run('relay', '--with', 'ordering', '--write');
-    shop.remove('src/Outbox/Runtime/Relay/OrderedRows.php');
-    shop.write('tests/BillTest.php', '<?php new InMemoryInbox(); new AMQPExchange();');
     await shop.run('update', '--write');
-    expect(parts()).toEqual([
-      'ClientCall.php',
-      'InMemoryInbox.php',
-      'OrderedRows.php',
-      'outbox-relay.supervisord.conf',
-    ]);
-    expect(shop.read('src/Outbox/OutboxInterface.php')).toContain('ClientMethods');
+    expect(shop.files(/outbox-relay\./)).toEqual(['deploy/outbox-relay.supervisord.conf']);
   });
 });
 
@@ -369,17 +337,16 @@ test.each([
     ['--table', 'seen'],
     ['--table', 'events', '--columns', 'debezium'],
   ],
-])('the runtime is a copy of the package, with the flags %j and %j', async (inbox, outbox) => {
+])('the bundle is the same, and its options name the tables, with the flags %j and %j', async (inbox, outbox) => {
   const shop = project();
   await shop.run('migration', 'inbox', ...inbox, '--write');
   await shop.run('migration', 'outbox', ...outbox, '--write');
   await shop.run('relay', '--with', 'leader', '--force', 'no handler yet', '--write');
-  const copy = readTree(path.join(shop.root, placed.runtime));
-  expect([...copy].filter(([, text]) => /Outboxify\\|\bSettings::/.test(text))).toEqual([]);
-  expect(copy.has('Relay/LockLeader.php')).toBe(true);
-  expect([...copy.keys()].filter((name) => name.endsWith('.php') && copy.get(name) !== readSource(name))).toEqual([]);
-  expect(shop.read('src/Outbox/StorageSettings.php')).toMatch(
-    outbox.length === 0 ? /'outbox'[^]*'message_type'[^]*'inbox'/ : /'events'[^]*'type'[^]*'seen'/,
+  expect(readTree(path.join(shop.root, 'outboxify-bundle/src'))).toEqual(readTree('packages/runtime-php/src'));
+  expect(parse(shop.read(configFile)).outboxify).toMatchObject(
+    outbox.length === 0
+      ? { outbox_table: 'outbox', inbox_table: 'inbox' }
+      : { outbox_table: 'events', inbox_table: 'seen', outbox_type_column: 'type' },
   );
   expect((await shop.run('update')).stdout).toContain('up to date');
 });
@@ -407,7 +374,7 @@ use Symfony\\Component\\Messenger\\Attribute\\AsMessageHandler;
 #[AsMessageHandler]
 final class Bill
 {
-    public function __construct(private EntityManagerInterface $em, private Outbox\\InboxInterface $inbox) {}
+    public function __construct(private EntityManagerInterface $em, private \\Outboxify\\Bundle\\InboxInterface $inbox) {}
 
     public function __invoke(OrderPlaced $message): void
     {
@@ -426,7 +393,7 @@ final class Bill
       'src/Bill.php': handler(save),
       'src/PlaceOrder.php': php(`final class PlaceOrder
 {
-    public function __construct(private \\Doctrine\\ORM\\EntityManagerInterface $em, private Outbox\\OutboxInterface $outbox) {}
+    public function __construct(private \\Doctrine\\ORM\\EntityManagerInterface $em, private \\Outboxify\\Bundle\\OutboxInterface $outbox) {}
 
     public function __invoke(): void
     {
@@ -465,18 +432,18 @@ final class Bill
 test("update merges a newer template with the user's edits", async () => {
   const shop = project();
   await shop.run('migration', 'outbox', '--write');
-  const today = shop.read('src/Outbox/OutboxSettings.php');
-  const older = today.replace('The property or getter', 'An older comment.');
+  const today = shop.read('src/Outbox/EventIdStamp.php');
+  const older = today.replace('Identifies an event for the inbox.', 'An older comment.');
   const workspace = openWorkspace(shop.root, { exclude: [] });
   const record = readGenerated(workspace, placed) ?? expect.unreachable();
   const { file, after } = writeGenerated(workspace, placed, {
     ...record,
-    files: new Map([...record.files, ['OutboxSettings.php', older]]),
+    files: new Map([...record.files, ['EventIdStamp.php', older]]),
   });
   shop.write(file, after ?? '');
-  shop.write('src/Outbox/OutboxSettings.php', `${older}// edited\n`);
+  shop.write('src/Outbox/EventIdStamp.php', `${older}// edited\n`);
   expect((await shop.run('update', '--write')).code).toBe(0);
-  expect(shop.read('src/Outbox/OutboxSettings.php')).toBe(`${today}// edited\n`);
+  expect(shop.read('src/Outbox/EventIdStamp.php')).toBe(`${today}// edited\n`);
 });
 
 describe('init', () => {

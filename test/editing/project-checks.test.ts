@@ -28,21 +28,19 @@ describe('a service with Prettier and ESLint, after every command up to the rela
   const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
   beforeAll(() => runAll(cwd, ...toRelay), 240_000);
 
-  it('passes its format check, which leaves out only the runtime and the records', () => {
+  it('passes its format check, which leaves out only the records', () => {
     expect(unformatted(cwd)).toBe('');
     expect(read('.prettierignore')).toBe(
-      '.outboxify\nOUTBOX-MIGRATION.md\noutboxify.json\napp/outbox/runtime\napp/outbox/.generated.json\n',
+      '.outboxify\nOUTBOX-MIGRATION.md\noutboxify.json\napp/outbox/.generated.json\n',
     );
   });
 
-  it('passes rules that the templates break, with no unused directive', async () => {
+  it('passes rules that the runtime breaks, without a directive', async () => {
     const rules = { 'no-console': 2, 'no-await-in-loop': 2, 'no-restricted-syntax': [2, 'ForOfStatement'] };
     const eslint = new ESLint({ cwd, overrideConfigFile: true, overrideConfig: [{ rules }] as never });
     const results = await eslint.lintFiles('.');
     expect(results.flatMap(({ messages }) => messages)).toEqual([]);
-    expect(results.flatMap(({ suppressedMessages }) => suppressedMessages.map(({ ruleId }) => ruleId))).toContain(
-      'no-await-in-loop',
-    );
+    expect(results.flatMap(({ suppressedMessages }) => suppressedMessages)).toEqual([]);
   });
 
   it("has a relay below its source folder that reads the service's variable", () => {
@@ -87,7 +85,7 @@ describe('with the usual presets', () => {
     const scan = await outboxify(['scan'], { cwd });
     const setUp = await follow(await follow(scan.stdout));
     expect(setUp).toMatch(/^This edits your code: 'app\/index\.js' .*registerDatabase.*\n.*starts recovery/);
-    expect(setUp.match(/.*runtime\/.*/g)).toEqual([expect.stringMatching(/runtime\/ \(\d\d+ files/)]);
+    expect(setUp).toContain('gets the runtime as a package');
     expect(await follow(setUp)).toContain('pack');
     await runAll(cwd, 'migration inbox --write', 'rewrite pack --to dual-publish --write');
     expect([await problemsIn(cwd, []), unformatted(cwd)]).toEqual([[], '']);
@@ -123,7 +121,7 @@ export class AppModule {}
 });
 
 describe('a rewrite', () => {
-  it('extends a require that is there, and records the bus files that it adds', async () => {
+  it('extends a require that is there, and exports the bus that it needs', async () => {
     const cwd = parcelsService({});
     const file = path.join(cwd, 'app/index.js');
     await runAll(cwd, 'migration outbox --write');
@@ -132,8 +130,7 @@ describe('a rewrite', () => {
     expect(readFileSync(file, 'utf8').match(/\{[^{}]*\} = require\('.\/outbox.*/g)).toEqual([
       expect.stringMatching(/^(?=[^]*setLogger)[^]*outboxEvent/),
     ]);
-    const recorded = (): string => readFileSync(path.join(cwd, 'app/outbox/.generated.json'), 'utf8');
-    expect(recorded()).toContain('"runtime/buses/amqplib.js"');
+    expect(readFileSync(path.join(cwd, 'app/outbox/index.js'), 'utf8')).toContain('/buses/amqplib');
   });
 });
 
@@ -166,7 +163,6 @@ describe("the project's ESLint and knip", () => {
     await runAll(cwd, 'rewrite pack --to dual-publish --write');
     expect((await problems()).filter((line) => !own.includes(line))).toEqual([]);
     expect(readFileSync(file, 'utf8')).toContain('module.exports = { pack };');
-    expect(await new Linter({ cwd }).isPathIgnored('app/outbox/runtime/scope.js')).toBe(true);
     await runAll(cwd, 'rewrite pack --undo --to dual-publish --write');
     expect(readFileSync(file, 'utf8')).toBe(before);
   });

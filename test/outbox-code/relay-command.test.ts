@@ -5,7 +5,6 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { runRelay } from '../../src/cli/relay/index.js';
 import { runStatus } from '../../src/cli/status/index.js';
 import type { ChangeOutcome } from '../../src/core/outcome.js';
-import { onlyRouteTypes } from '../../src/outbox-code/older-layouts/route-types.js';
 import { analysingOnce } from '../analyse-once.js';
 import { temporaryProject } from '../project.js';
 
@@ -35,6 +34,7 @@ const guard = "if (!(await isFirstDelivery(manager, data, 'labels'))) return;";
 const files = {
   'package.json': JSON.stringify({
     name: '@acme/parcels',
+    private: true,
     dependencies: { typeorm: '^0.3.27', pg: '^8', '@nestjs/core': '^11', '@nestjs/microservices': '^11' },
   }),
   'tsconfig.json': JSON.stringify({
@@ -102,7 +102,7 @@ describe('outboxify relay', () => {
     const cwd = temporaryProject(files);
     const { code, text } = await relay(cwd, { write: true });
     expect(code).toBe(0);
-    expect(text).toContain('created  src/outbox/relay/relay.ts');
+    expect(text).toContain('created  src/outbox/relay/main.ts');
     const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
     expect(read('src/outbox/relay/main.ts')).toContain("import { ParcelsModule } from '../../parcels.module';");
     expect(read('src/outbox/relay/publishers.ts')).not.toContain('amqp');
@@ -112,15 +112,18 @@ describe('outboxify relay', () => {
 
   it('writes one that stands by itself for a service on MongoDB, and no connector', async () => {
     const cwd = temporaryProject({
-      'package.json': JSON.stringify({ name: 'parcels', dependencies: { mongoose: '^9', amqplib: '^0.10' } }),
+      'package.json': JSON.stringify({
+        name: 'parcels',
+        private: true,
+        dependencies: { mongoose: '^9', amqplib: '^0.10' },
+      }),
       'src/main.ts': "import mongoose from 'mongoose';\nvoid mongoose.connect('');\n",
       'src/outbox/routes.ts': routesFile("'parcel.sent': { transport: 'amqp', queue: 'parcels' }"),
     });
     await expect(relay(cwd, { with: ['module'] })).rejects.toMatchObject({ code: 'option-not-possible' });
     expect((await relay(cwd, { write: true, with: ['wake-up'] })).code).toBe(0);
     const read = (file: string): string => readFileSync(path.join(cwd, 'src/outbox/relay', file), 'utf8');
-    expect(read('open-database.ts')).toContain("import type { Database } from '../runtime/database';");
-    expect(read('../runtime/store/relay-rows.ts')).toContain("import type { OutboxDocument } from './rows';");
+    expect(read('open-database.ts')).toContain("import type { Database } from '@outboxify/runtime/database';");
     expect(read('parts.ts')).toContain("import { openDatabase } from './open-database';");
     expect(existsSync(path.join(cwd, 'src/outbox/relay/relay.module.ts'))).toBe(false);
     await expect(relay(cwd, { cdc: 'debezium' })).rejects.toMatchObject({ code: 'unsupported-stack' });
@@ -128,7 +131,7 @@ describe('outboxify relay', () => {
 
   it('opens the database by the variable that the service reads, and names it wherever it says what to set', async () => {
     const cwd = temporaryProject({
-      'package.json': JSON.stringify({ name: 'parcels', dependencies: { pg: '^8', amqplib: '^0.10' } }),
+      'package.json': JSON.stringify({ name: 'parcels', private: true, dependencies: { pg: '^8', amqplib: '^0.10' } }),
       'src/database.ts':
         "import { Pool } from 'pg';\nexport const pool = new Pool({ connectionString: process.env.PARCELS_DB });\n",
       'src/outbox/routes.ts': routesFile("'parcel.sent': { transport: 'amqp', queue: 'parcels' }"),
@@ -138,32 +141,31 @@ describe('outboxify relay', () => {
     expect(notes.mock.calls.join('')).toContain('set PARCELS_DB to the URL');
     const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
     expect(read('src/outbox/relay/main.ts')).toContain("databaseVariable: 'PARCELS_DB'");
-    expect(read('src/outbox/runtime/dispatch/relay/fault-advice.ts')).not.toContain('DATABASE_URL');
     expect(read('deploy/outbox-relay.service')).toMatch(/^(?!.*\bDATABASE_URL\b).*\bPARCELS_DB\b/s);
   });
 
   it('leaves files alone that were edited since, and writes those that are gone', async () => {
     const cwd = temporaryProject(files);
     await relay(cwd, { write: true });
-    const [log, breaker] = ['src/outbox/relay/log.ts', 'src/outbox/relay/breaker.ts'].map((file) =>
+    const [main, finder] = ['src/outbox/relay/main.ts', 'src/outbox/relay/find-database.ts'].map((file) =>
       path.join(cwd, file),
     );
-    writeFileSync(log ?? '', '// ours\n');
-    rmSync(breaker ?? '');
+    writeFileSync(main ?? '', '// ours\n');
+    rmSync(finder ?? '');
     expect((await relayJson(cwd, { write: true })).files).toEqual([
-      { path: 'src/outbox/relay/breaker.ts', change: 'created' },
+      { path: 'src/outbox/relay/find-database.ts', change: 'created' },
     ]);
-    expect(readFileSync(log ?? '', 'utf8')).toBe('// ours\n');
+    expect(readFileSync(main ?? '', 'utf8')).toBe('// ours\n');
   });
 
   it('refuses to replace a file that somebody else wrote, naming it, and leaves all as they are', async () => {
-    const cwd = temporaryProject({ ...files, 'src/outbox/relay/log.ts': '// ours\n' });
-    const own = path.join(cwd, 'src/outbox/relay/log.ts');
+    const cwd = temporaryProject({ ...files, 'src/outbox/relay/main.ts': '// ours\n' });
+    const own = path.join(cwd, 'src/outbox/relay/main.ts');
     expect(await relayJson(cwd, { write: true })).toMatchObject({
       code: 1,
       outcome: 'refused',
       files: [],
-      reasons: [{ code: 'file-exists', message: expect.stringContaining("'src/outbox/relay/log.ts'") as string }],
+      reasons: [{ code: 'file-exists', message: expect.stringContaining("'src/outbox/relay/main.ts'") as string }],
     });
     expect(readFileSync(own, 'utf8')).toBe('// ours\n');
   });
@@ -198,7 +200,7 @@ describe('outboxify relay', () => {
         export const format = (...args) => (results[JSON.stringify(args)] ??= prettier.format(...args));`,
     });
     await relay(cwd, { write: true });
-    expect(readFileSync(path.join(cwd, 'src/outbox/relay/breaker.ts'), 'utf8')).not.toMatch(/;$/m);
+    expect(readFileSync(path.join(cwd, 'src/outbox/relay/find-database.ts'), 'utf8')).not.toMatch(/;$/m);
     expect(await relayJson(cwd, { write: true })).toMatchObject({ outcome: 'nothing-to-do' });
   });
 
@@ -268,17 +270,12 @@ describe('outboxify relay', () => {
 
   it('writes what relays need to agree on a leader by a server when that is asked for, also to a relay that is there', async () => {
     const cwd = temporaryProject(files);
-    const leader = path.join(cwd, 'src/outbox/relay/leader.ts');
+    const leader = path.join(cwd, 'src/outbox/relay/parts.ts');
     await relay(cwd, { write: true });
     expect(readFileSync(leader, 'utf8')).not.toContain('Redis');
     const later = await relayJson(cwd, { leader: 'redis', write: true });
     expect(later.files.map(({ path: file, change }) => `${change} ${path.basename(file)}`)).toEqual([
-      'created connection.ts',
-      'created ioredis-connection.ts',
-      'created ioredis-lead.ts',
-      'created kept-lead.ts',
-      'created redis-lease.ts',
-      'modified leader.ts',
+      'modified parts.ts',
       'modified .generated.json',
     ]);
     expect(readFileSync(leader, 'utf8')).toContain(
@@ -288,20 +285,19 @@ describe('outboxify relay', () => {
 
     expect(
       (await relayJson(cwd, { leader: 'etcd', write: true })).files.map(({ path: file }) => path.basename(file)),
-    ).toEqual(['etcd-lead.ts', 'leader.ts', '.generated.json']);
+    ).toEqual(['parts.ts', '.generated.json']);
     writeFileSync(leader, readFileSync(leader, 'utf8').replace('outbox-relay:parcels', 'parcels of Rome'));
     expect(await relayJson(cwd, { leader: 'etcd', write: true })).toMatchObject({ outcome: 'nothing-to-do' });
   });
 
-  it('writes the relay and the types of its routes for a transport that is named, and adds another one later', async () => {
-    const shipped = readFileSync('templates/older-layouts/routes.ts', 'utf8');
-    const cwd = temporaryProject({ ...files, 'src/outbox/routes.ts': onlyRouteTypes(shipped, []) });
+  it('writes the relay for a transport that is named, and adds another one later', async () => {
+    const cwd = temporaryProject({ ...files, 'src/outbox/routes.ts': routesFile('') });
     const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
     expect(await relayJson(cwd, { transport: ['kafkajs'], write: true })).toMatchObject({
       code: 0,
       outcome: 'written',
     });
-    expect(read('src/outbox/routes.ts')).toContain("transport: 'kafka'");
+    expect(read('src/outbox/relay/publishers.ts')).toContain('new KafkajsPublisher(');
     writeFileSync(
       path.join(cwd, 'src/outbox/relay/publishers.ts'),
       read('src/outbox/relay/publishers.ts').replace("clientId: 'outbox-relay'", "clientId: 'parcels', ssl: true"),
@@ -310,14 +306,8 @@ describe('outboxify relay', () => {
 
     const later = await relayJson(cwd, { transport: ['@aws-sdk/client-sqs'], write: true });
     expect(later.files.map(({ path: file, change }) => `${change} ${file}`).sort()).toEqual([
-      'created src/outbox/brokers/aws/batches.ts',
-      'created src/outbox/relay/aws-answers.ts',
-      'created src/outbox/relay/aws-entry.ts',
-      'created src/outbox/relay/aws-regions.ts',
-      'created src/outbox/relay/sqs-publisher.ts',
       'modified src/outbox/.generated.json',
       'modified src/outbox/relay/publishers.ts',
-      'modified src/outbox/routes.ts',
     ]);
     expect(read('src/outbox/relay/publishers.ts')).toMatch(
       /clientId: 'parcels', ssl: true,\n.*\n {2}\}\),\n {2}new SqsPublisher\(\),\n\]/,
@@ -328,7 +318,7 @@ describe('outboxify relay', () => {
     const withCrlf = Object.fromEntries(
       Object.entries({
         ...files,
-        'src/outbox/routes.ts': onlyRouteTypes(readFileSync('templates/older-layouts/routes.ts', 'utf8'), []),
+        'src/outbox/routes.ts': routesFile(''),
       }).map(([file, text]) => [file, text.replaceAll('\n', '\r\n')]),
     );
     const cwd = temporaryProject(withCrlf);
@@ -338,29 +328,28 @@ describe('outboxify relay', () => {
     ]
       .map(({ path: file }) => file)
       .filter((file) => file.endsWith('.ts'));
-    expect(written.filter((file) => file.endsWith('/routes.ts') || file.endsWith('/publishers.ts'))).toHaveLength(4);
+    expect(written.filter((file) => file.endsWith('/publishers.ts'))).toHaveLength(2);
     expect(written.filter((file) => /[^\r]\n/.test(readFileSync(path.join(cwd, file), 'utf8')))).toEqual([]);
   });
 
-  it('prints what to add to publishers that the user has arranged otherwise, and writes the rest', async () => {
+  it('prints what to add to publishers that the user has arranged otherwise', async () => {
     const cwd = temporaryProject({
       ...files,
-      'src/outbox/routes.ts': onlyRouteTypes(readFileSync('templates/older-layouts/routes.ts', 'utf8'), []),
+      'src/outbox/routes.ts': routesFile(''),
     });
     await relay(cwd, { transport: ['kafkajs'], write: true });
     const file = path.join(cwd, 'src/outbox/relay/publishers.ts');
     const own =
-      "import { KafkajsPublisher } from './kafkajs-publisher';\nimport type { Publisher } from './publisher';\nconst kafka = new KafkajsPublisher({ brokers: [] });\nconst all: Publisher[] = [kafka];\nexport const createPublishers = (): Publisher[] => all;\n";
+      "import { KafkajsPublisher } from '@outboxify/runtime/relay/kafkajs-publisher';\nimport type { Publisher } from '@outboxify/runtime/relay/publisher';\nconst kafka = new KafkajsPublisher({ brokers: [] });\nconst all: Publisher[] = [kafka];\nexport const createPublishers = (): Publisher[] => all;\n";
     writeFileSync(file, own);
     const byHand = {
       code: 'publisher-by-hand',
       message: expect.stringMatching(
-        /import \{ HttpPublisher \} from '\.\/http-publisher';\n\s*new HttpPublisher\(\)$/,
+        /import \{ HttpPublisher \} from '@outboxify\/runtime\/relay\/http-publisher';\n\s*new HttpPublisher\(\)$/,
       ) as string,
     };
     const outcome = await relayJson(cwd, { transport: ['http'], write: true });
-    expect(outcome).toMatchObject({ code: 0, outcome: 'written', reasons: [byHand] });
-    expect(outcome.files).toContainEqual({ path: 'src/outbox/relay/http-publisher.ts', change: 'created' });
+    expect(outcome).toMatchObject({ code: 0, reasons: [byHand] });
     expect(readFileSync(file, 'utf8')).toBe(own);
     expect(await relayJson(cwd, { transport: ['http'], write: true })).toMatchObject({
       outcome: 'nothing-to-do',
@@ -368,7 +357,7 @@ describe('outboxify relay', () => {
     });
     writeFileSync(
       file,
-      `import { HttpPublisher } from './http-publisher';\n${own.replace('[kafka]', '[kafka, new HttpPublisher()]')}`,
+      `import { HttpPublisher } from '@outboxify/runtime/relay/http-publisher';\n${own.replace('[kafka]', '[kafka, new HttpPublisher()]')}`,
     );
     expect(await relayJson(cwd, { transport: ['http'], write: true })).toMatchObject({
       outcome: 'nothing-to-do',
@@ -377,16 +366,20 @@ describe('outboxify relay', () => {
   });
 
   it('names RelayModule only where there is one', async () => {
-    const notesOf = async (project: Readonly<Record<string, string>>): Promise<string> => {
+    const notesOf = async (project: Readonly<Record<string, string>>, options = {}): Promise<string> => {
       const notes = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-      await relay(temporaryProject(project), { quiet: false, write: true });
+      await relay(temporaryProject(project), { quiet: false, write: true, ...options });
       const text = notes.mock.calls.join('');
       notes.mockRestore();
       return text;
     };
-    expect(await notesOf(files)).toContain('RelayModule');
+    expect(await notesOf(files, { with: ['module'] })).toContain('RelayModule');
     const alone = await notesOf({
-      'package.json': JSON.stringify({ name: 'parcels', dependencies: { knex: '^3', pg: '^8', amqplib: '^0.10' } }),
+      'package.json': JSON.stringify({
+        name: 'parcels',
+        private: true,
+        dependencies: { knex: '^3', pg: '^8', amqplib: '^0.10' },
+      }),
       'src/outbox/routes.ts': routesFile("'parcel.sent': { transport: 'amqp', queue: 'parcels' }"),
     });
     expect(alone).toContain('start the relay as a process of its own');

@@ -75,7 +75,7 @@ it('keeps a trial inside the service, and stops a later rewrite that may store a
   await run('relay --inside --write');
   const mistyped = await outboxify(['relay', '--repeat', 'fed'], { cwd });
   expect([mistyped.code, mistyped.stderr]).toEqual([2, expect.stringContaining("takes 'chores#feed'")]);
-  expect((await run('relay --repeat --write')).files).toMatchObject([{ path: 'src/outbox/recovery.js' }]);
+  expect((await run('relay --repeat --write')).files).toMatchObject([{ path: 'src/outbox/index.js' }]);
   expect(await repeated()).toEqual(['chores#feed']);
   expect(codes(await run('rewrite any --to dual-publish --write'))).toEqual([open, 'gate-not-met']);
   await run('relay --no-repeat --write');
@@ -100,7 +100,7 @@ it('lets a relay without the list repeat everything, with a warning, until --no-
   const { cwd, run, repeated } = await startService();
   const parts = 'src/outbox/relay/parts.js';
   const readParts = () => readFileSync(path.join(cwd, parts), 'utf8');
-  editFile(cwd, 'src/outbox/recovery.js', (text) => text.replace("'none'", "'inside'"));
+  editFile(cwd, 'src/outbox/index.js', (text) => text.replace("'none'", "'inside'"));
   for (const line of ['relay --inside', 'relay', 'update', 'relay --repeat feed']) await run(`${line} --write`);
   expect([await repeated(), readParts().includes('on-request')]).toEqual(['all', false]);
   expect((await run('rewrite retire --to dual-publish')).notes.join()).toMatch(

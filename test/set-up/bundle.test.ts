@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -11,14 +11,9 @@ import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { outboxify } from '../cli/in-process.js';
 import { readTree } from '../codemods/harness.js';
 import { temporaryProject } from '../project.js';
-import {
-  copyProject,
-  eighthSymfonyRelease,
-  ninthSymfonyRelease,
-  symfonyRelease,
-  symfonyReleases,
-} from '../release/fixture.js';
 import { editFile, readText } from '../files.js';
+import { storedProjects } from '../release/fixture.js';
+import { copyReleased } from './released.js';
 
 const configFile = 'config/packages/outbox.yaml';
 
@@ -133,20 +128,14 @@ final class App { public static function config(array $config): array { return A
     ]);
   });
 
-  it.each([
-    ['it is asked for', (root: string) => run(root, 'init', '--runtime', 'copy')],
-    ['no list of bundles is found', (root: string) => rmSync(path.join(root, 'config/bundles.php'))],
-    [
-      'its code imports one',
-      (root: string) => writeFileSync(path.join(root, 'src/Own.php'), '<?php\nuse App\\Outbox\\OutboxInterface;'),
-    ],
-  ])('gets a copy if %s', async (_, prepare) => {
+  it('asks for the bundle to be listed by hand if no list of bundles is found', async () => {
     const root = copyHotel();
-    await prepare(root);
-    for (const table of ['outbox', 'inbox']) await run(root, 'migration', table, '--write');
-    expect(
-      ['src/Outbox/Runtime/Inbox.php', 'outboxify-bundle'].map((file) => existsSync(path.join(root, file))),
-    ).toEqual([true, false]);
+    rmSync(path.join(root, 'config/bundles.php'));
+    editFile(root, 'src/Kernel.php', (text) => text.replace(/^\s+use MicroKernelTrait;/m, ''));
+    expect((await run(root, 'migration', 'outbox', '--write')).reasons).toContainEqual({
+      code: 'wire-by-hand',
+      message: expect.stringContaining('The list of bundles'),
+    });
   });
 
   it.each([
@@ -192,8 +181,9 @@ it.each([
     }
 });
 
-it('warns of a transport without confirms until an update turns them on, unless the team has turned them off', async () => {
-  const root = copyProject({ release: ninthSymfonyRelease });
+it('warns of a transport without confirms only if the team has turned them off', async () => {
+  const root = copyReleased('0.9.0', 'hotel');
+  await run(root, 'update', '--write');
   const setTimeout = (option: string) =>
     editFile(root, 'config/packages/messenger.yaml', (text) => text.replace(/\w+_timeout: .*/, option));
   const countWarnings = async () =>
@@ -205,26 +195,21 @@ it('warns of a transport without confirms until an update turns them on, unless 
     );
   expect(await countWarnings()).toEqual([0, 0]);
   setTimeout('read_timeout: 5');
-  expect(await countWarnings()).toEqual([1, 1]);
-  expect(JSON.stringify((await run(root, 'update', '--write')).reasons)).toContain('confirms-on');
   expect(await countWarnings()).toEqual([0, 0]);
   setTimeout('confirm_timeout: ~');
   expect(await countWarnings()).toEqual([1, 1]);
 });
 
-describe('update --bundle', () => {
-  it.each(symfonyReleases)('keeps the stages and the undo of the project of $version', async (release) => {
-    const root = copyProject({ release });
-    const listStages = async () => (await run(root, 'scan')).findings.map(({ id, stage }) => [id, stage]);
-    const stages = await listStages();
-    if (release === symfonyRelease) {
-      expect(await run(root, 'update', '--bundle', '--write')).toMatchObject({ reasons: [{ code: 'not-movable' }] });
-      await run(root, 'update', '--move-runtime', '--write');
-    }
-    const { outcome, reasons } = await run(root, 'update', '--bundle', '--write');
+describe('the move of a copy to the bundle', () => {
+  const copies = storedProjects.filter(({ name, version }) => name === 'hotel' && /^0\.[3-8]\./.test(version));
+
+  it.each(copies)('keeps the stages and the undo of the project of $version', async ({ version }) => {
+    const root = copyReleased(version, 'hotel');
+    const { handlers } = JSON.parse(readText(root, '.outboxify/baseline.json'));
+    const { outcome, reasons } = await run(root, 'update', '--write');
     expect(outcome, JSON.stringify(reasons)).toBe('written');
-    expect(await listStages()).toEqual(stages);
-    expect(await run(root, 'update', '--bundle', '--write')).toMatchObject({ outcome: 'nothing-to-do' });
+    const listStages = (list) => new Set(list.map(({ id, stage }) => `${id} ${stage}`));
+    expect(listStages((await run(root, 'scan')).findings)).toEqual(listStages(handlers));
     expect(await run(root, 'rewrite', 'RoomService.close', '--undo', '--write')).toMatchObject({ outcome: 'written' });
     expect(
       [...readTree(path.join(root, 'src'))].filter(([, text]) => /App\\Outbox\\(?:Runtime|\w+Interface)/.test(text)),
@@ -232,14 +217,14 @@ describe('update --bundle', () => {
   });
 
   it("keeps the team's settings, and what a missing one meant", async () => {
-    const root = copyProject({ release: eighthSymfonyRelease });
+    const root = copyReleased('0.8.0', 'hotel');
     editFile(root, 'src/Outbox/OutboxSettings.php', (text) =>
       text.replace("'eventId'", 'NULL').replace('[]', '[\n"old", // until; May\n]'),
     );
     editFile(root, 'src/Outbox/RecoverySettings.php', (text) =>
       text.replace('14', '3').replace(/public const REPEAT[^;]*;/, ''),
     );
-    await run(root, 'update', '--bundle', '--write');
+    await run(root, 'update', '--write');
     const options = parse(readText(root, configFile)).outboxify;
     expect(options).toMatchObject({
       event_id_property: null,
@@ -253,21 +238,21 @@ describe('update --bundle', () => {
 
   it.each([
     ['src/Outbox/RecoverySettings.php', '14', '2 * 7'],
-    ['src/Outbox/Runtime/EventId.php', '1000', '999'],
+    ['src/Outbox/Runtime/EventId.php', /$/, 'const LIMIT = 999;'],
     [configFile, /$/, '    own.service: ~\n'],
     ['src/Kernel.php', /$/, 'const TABLE = \\App\\Outbox\\StorageSettings::OUTBOX_TABLE;'],
   ])('writes nothing if it would lose or break an edit of %s', async (file, old, replacement) => {
-    const root = copyProject({ release: eighthSymfonyRelease });
+    const root = copyReleased('0.8.0', 'hotel');
     editFile(root, file, (text) => text.replace(old, replacement));
-    expect(await run(root, 'update', '--bundle', '--write')).toMatchObject({
+    expect(await run(root, 'update', '--write')).toMatchObject({
       outcome: 'refused',
       reasons: [{ message: expect.stringContaining(file) }],
     });
   });
 });
 
-it("tells a copy of 0.8.0 to wait for a caller's transaction in a hook, which the bundle does by itself", async () => {
-  const root = copyProject({ release: eighthSymfonyRelease });
+it("leaves it to the bundle to wait for a caller's transaction in a hook", async () => {
+  const root = copyReleased('0.8.0', 'hotel');
   writeFileSync(
     path.join(root, 'src/Greeter.php'),
     String.raw`<?php
@@ -284,10 +269,7 @@ class Greeter
     }
 }`,
   );
-  // That release wrote this class only for a project with hooks.
-  writeFileSync(path.join(root, 'src/Outbox/Runtime/Doctrine/FlushTransaction.php'), '<?php');
-  const preview = async () => JSON.stringify(await run(root, 'rewrite', 'Greeter.prePersist', '--to', 'dual-publish'));
-  expect(await preview()).toContain("scope(flush: 'next', inTransaction: true)");
-  await run(root, 'update', '--bundle', '--write');
-  expect(await preview()).toContain("scope(flush: 'next')");
+  await run(root, 'update', '--write');
+  const preview = await run(root, 'rewrite', 'Greeter.prePersist', '--to', 'dual-publish');
+  expect(JSON.stringify(preview)).toContain("scope(flush: 'next')");
 });

@@ -1,14 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { defaultTables } from '../../src/sql/tables.js';
 import { findBrokerVariables } from '../../src/outbox-code/node/broker-variables.js';
-import { defaultCodeStyle } from '../../src/outbox-code/node/code-style.js';
-import { listCompilerNeeds } from '../../src/outbox-code/node/copy-limits.js';
 import { renderDeploymentFiles } from '../../src/outbox-code/node/deployment.js';
 import { relayBuildStep, relayEntry } from '../../src/outbox-code/node/relay-entry.js';
-import { renderTests } from '../../src/set-up/update/older-layouts/flat-tests.js';
 import { detectServices } from '../../src/workspace/services.js';
 import { memoryWorkspace, type Workspace } from '../../src/workspace/workspace.js';
 import { service as template } from '../outbox-code/render.js';
+import { findOldPlatform } from '../../src/outbox-code/node/floor.js';
 
 type Files = Readonly<Record<string, string | object>>;
 
@@ -23,43 +20,6 @@ function project(files: Files): Workspace {
     ),
   );
 }
-
-describe('the generated test', () => {
-  it.each([
-    [
-      depot,
-      { 'jest.config.js': "module.exports = { testMatch: ['<rootDir>/test/**/*.spec.ts'] };" },
-      'test/outbox/depot/store.spec.ts',
-    ],
-    [
-      single,
-      { 'jest.config.js': "module.exports = { testMatch: ['**/__tests__/**/*.[jt]s?(x)'] };" },
-      'src/outbox/__tests__/store.test.ts',
-    ],
-    [single, { 'jest.config.js': "module.exports = { roots: ['<rootDir>/tests'] };" }, 'tests/outbox/store.test.ts'],
-    [
-      single,
-      { 'jest.config.json': { rootDir: 'src', testRegex: '.*\\.spec\\.ts$' }, 'test/app.spec.ts': '' },
-      'src/outbox/store.spec.ts',
-    ],
-    [
-      single,
-      {
-        'vitest.config.ts':
-          "export default { test: { coverage: { include: ['src/**'] }, include: ['test/unit/**/*.{test,e2e}.ts'] } };",
-      },
-      'test/unit/outbox/store.test.ts',
-    ],
-    [single, { 'jest.config.js': "module.exports = require('./base');" }, 'src/outbox/store.test.ts'],
-  ])('is where the runner looks: %#', (service, files, expected) => {
-    const tests = renderTests(project(files), service, {
-      role: 'outbox',
-      tables: defaultTables,
-      style: defaultCodeStyle,
-    });
-    expect(tests.at(-1)?.file).toBe(expected);
-  });
-});
 
 describe("the relay's entry", () => {
   const out = { compilerOptions: { outDir: './dist' } };
@@ -154,22 +114,15 @@ describe('the outbox folder', () => {
   });
 });
 
-describe('settings that are too old', () => {
-  const typescript = { 'package.json': { devDependencies: { typescript: '^4.0.0' } } };
-
-  it.each([
-    [
-      { 'tsconfig.json': { extends: './base.json' }, 'base.json': { compilerOptions: { target: 'ES5' } } },
-      ['a target of ES2015'],
-    ],
-    [{ ...typescript, 'tsconfig.json': {} }, ['a target of ES2015']],
-    [{ ...typescript, 'tsconfig.json': { extends: '@tsconfig/node16/tsconfig.json' } }, []],
-    [
-      { 'package.json': { devDependencies: { typescript: '~3.9.0', '@types/node': '^12.0.0' } } },
-      ['typescript 4.1', '@types/node 14.14'],
-    ],
-  ])('are named: %#', (files, expected) => {
-    const messages = listCompilerNeeds(project({ 'src/main.ts': '', ...files }), single);
-    expect(messages).toEqual(expected.map((text): unknown => expect.stringContaining(text)));
+it.each([
+  ['~3.7.0', ['typescript 3.8']],
+  ['~3.9.0', []],
+])('names TypeScript %s only if it is too old for the package, whatever the target', (typescript, expected) => {
+  const workspace = project({
+    'package.json': { devDependencies: { typescript } },
+    'tsconfig.json': { compilerOptions: { target: 'ES5' } },
+    'src/main.ts': '',
   });
+  const messages = findOldPlatform(workspace, single).map(({ message }) => message);
+  expect(messages).toEqual(expected.map((text): unknown => expect.stringContaining(text)));
 });

@@ -2,9 +2,11 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
+import { withLintHeader } from '../../src/editing/lint-header.js';
+import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { outboxify } from '../cli/in-process.js';
 import { unusedTarball } from '../cli/tarball.js';
-import { flatLayout, temporaryProject } from '../project.js';
+import { temporaryProject } from '../project.js';
 
 const withBull = {
   'package.json': JSON.stringify({ name: 'orders', dependencies: { knex: '3', pg: '8', bull: '4' } }),
@@ -33,17 +35,16 @@ test("'scan' and 'init' call Bull by its name, and the next step commits if 'ini
   expect(JSON.parse(readFileSync(path.join(cwd, 'outboxify.json'), 'utf8')).services[0].buses).toEqual(['bullmq']);
 });
 
-test("set-up warns if the project's compiler rejects more of a copy", async () => {
-  // With these typings, a promise is no `PromiseLike`.
+test("set-up warns if the project's compiler rejects the generated code", async () => {
+  // With these typings, the settings of the outbox do not fit.
   const cwd = temporaryProject({
     ...withBull,
     'tsconfig.json': JSON.stringify({
       compilerOptions: { target: 'es2022', lib: ['es2022'], module: 'commonjs', types: ['node', 'odd'] },
     }),
-    'node_modules/@types/odd/index.d.ts': 'interface PromiseLike<T> { odd: true }\n',
+    'node_modules/@types/odd/index.d.ts':
+      "declare module '@outboxify/runtime' { export function configure(): void }\ndeclare module '@outboxify/runtime/*';\n",
   });
-  // Before the install, so that the service has a copy and cannot take the package.
-  await outboxify(['migration', 'inbox', '--write'], { cwd });
   for (const name of ['typescript', 'knex', 'pg', '@types/node']) {
     mkdirSync(path.dirname(path.join(cwd, 'node_modules', name)), { recursive: true });
     symlinkSync(path.resolve('node_modules', name), path.join(cwd, 'node_modules', name));
@@ -55,28 +56,17 @@ test("set-up warns if the project's compiler rejects more of a copy", async () =
   });
 });
 
-test("set-up exempts its files from Oxlint, and keeps its test out of a nested package's folder", async () => {
-  const cwd = temporaryProject({
-    'package.json': JSON.stringify({
-      name: 'orders',
-      dependencies: { knex: '3', pg: '8', bullmq: '5' },
-      devDependencies: { oxlint: '1', jest: '29' },
-    }),
-    'src/orders.js': "exports.db = require('knex')({ client: 'pg' });\n",
-    'admin/package.json': '{ "name": "admin" }',
-    'admin/menu.test.js': '',
-    ...flatLayout,
-  });
-  const { files } = JSON.parse(
-    (await outboxify(['migration', 'outbox', '--write', '--format', 'json'], { cwd })).stdout,
-  );
-  expect(files.map((file) => file.path)).toContain('src/outbox/store.test.js');
-  expect(readFileSync(path.join(cwd, 'src/outbox/scope.js'), 'utf8')).toMatch(/^\/\* eslint-disable/);
+test("a library's generated files are exempt from Oxlint", () => {
+  const lint = (devDependencies: object): string => {
+    const workspace = memoryWorkspace({ 'package.json': JSON.stringify({ devDependencies }) });
+    return withLintHeader(workspace, 'libs/post/src/outbox/scope.js', '');
+  };
+  expect([lint({ oxlint: '1' }), lint({})]).toEqual([expect.stringMatching(/^\/\* eslint-disable/), '']);
 });
 
 test('set-up leaves the install of a project with Bun to Bun', async () => {
   const cwd = temporaryProject({ ...withBull, ...unusedTarball, 'bun.lock': '{}' });
-  await outboxify(['init', '--runtime', 'package'], { cwd });
+  await outboxify(['init'], { cwd });
   const { stdout, stderr } = await outboxify(['migration', 'outbox', '--write'], { cwd });
   expect(stdout + stderr).toContain("Run 'bun install'");
 });

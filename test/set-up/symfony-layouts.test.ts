@@ -1,4 +1,4 @@
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -18,6 +18,7 @@ const composer = (psr4: object, more: object = {}): string =>
 const kernel = (body = ''): string => `<?php class Kernel extends \\Symfony\\Component\\HttpKernel\\Kernel { ${body} }`;
 const loading = (file: string): string =>
   kernel(`function registerContainerConfiguration(LoaderInterface $loader) { $loader->load(__DIR__.${file}); }`);
+const bundleList = "<?php return [FrameworkBundle::class => ['all' => true]];";
 const services = (source: string): string =>
   `services:\n  _defaults: { autowire: true, autoconfigure: true }\n  App\\: { resource: '${source}' }\n`;
 const bundles = (mapping = "dir: '%kernel.project_dir%/src/Entity'"): string =>
@@ -51,12 +52,14 @@ const bare: Files = { ...code, 'composer.json': composer({ 'App\\': 'src/' }) };
 const usual: Files = {
   ...bare,
   'src/Kernel.php': kernel(),
+  'config/bundles.php': bundleList,
   'config/packages/doctrine.yaml': bundles(),
   'config/services.yaml': services('../src/'),
 };
 const application = (folder: string): Files => ({
   [`${folder}/composer.json`]: composer({ 'App\\': '../src/', 'Own\\': 'src/' }),
   [`${folder}/config/packages/doctrine.yaml`]: bundles("dir: '%kernel.project_dir%/../src/Entity'"),
+  [`${folder}/config/bundles.php`]: bundleList,
   [`${folder}/config/services.yaml`]: services('../../src/'),
 });
 const second = (settings: string): Files => ({
@@ -90,6 +93,7 @@ describe('scan, migration and rewrite agree', () => {
         ...bare,
         'apps/web/src/Kernel.php': kernel('function getProjectDir(): string { return \\dirname(__DIR__); }'),
         'apps/web/config/packages/doctrine.yaml': bundles("dir: '%kernel.project_dir%/../../src/Entity'"),
+        'apps/web/config/bundles.php': bundleList,
         'apps/web/config/services.yaml': services('../../../src/'),
       },
       'apps/web/config/packages/outbox.yaml',
@@ -98,7 +102,10 @@ describe('scan, migration and rewrite agree', () => {
       'one file for each environment',
       {
         ...bare,
-        'app/AppKernel.php': loading("'/config/config_'.$this->getEnvironment().'.yml'"),
+        'app/AppKernel.php': loading("'/config/config_'.$this->getEnvironment().'.yml'").replace(
+          '{',
+          '{ function registerBundles() { return [new FrameworkBundle()]; }',
+        ),
         'app/config/config_prod.yml': 'imports: [config.yml]\n',
         'app/config/config.yml': bundles() + services('../../src/'),
       },
@@ -123,9 +130,9 @@ describe('scan, migration and rewrite agree', () => {
           'function configureContainer(ContainerConfigurator $c) { $this->loadApp($c, $this->id); }',
         ),
         'config/packages/doctrine.yaml': 'parameters: {}\n',
-        'apps/api/config/bundles.php': '<?php',
+        'apps/api/config/bundles.php': bundleList,
         'apps/api/config/packages/doctrine.yaml': bundles(),
-        'apps/site/config/bundles.php': '<?php',
+        'apps/site/config/bundles.php': bundleList,
       },
       'apps/api/config/packages/outbox.yaml',
     ],
@@ -148,9 +155,11 @@ describe('scan, migration and rewrite agree', () => {
     expect(await verdicts()).toMatchObject([{ possible: true }]);
     await run('migration', 'outbox', '--write');
 
-    const written = [...readTree(root).keys()].filter((file) => /\/outbox\.\w+$|Entity\//.test(file));
+    const written = [...readTree(root).keys()].filter(
+      (file) => /\/outbox\.\w+$|Entity\//.test(file) && !file.includes('outboxify-bundle/'),
+    );
     expect(written.sort()).toEqual([wiring, 'src/Entity/OutboxMessage.php'].sort());
-    expect(await rewrite('--answer', 'wiring:old=yes')).toMatchObject({ outcome: 'dry-run' });
+    expect(await rewrite()).toMatchObject({ outcome: 'dry-run' });
   });
 
   it.each<[string, Files]>([
@@ -254,9 +263,9 @@ it('explain shows a patch only if it passes verification', async () => {
   const explain = async (): Promise<string> => (await outboxify(['explain', 'Casting.cast'], { cwd: root })).stdout;
   expect(await explain()).toContain('+++');
 
-  writeFileSync(path.join(root, 'src/Old.php'), '<?php class Old {} // é', 'latin1');
+  appendFileSync(path.join(root, 'src/Casting.php'), '// é', 'latin1');
 
-  expect(await explain()).toMatch(/^(?![^]*\+\+\+)[^]*is not UTF-8/);
+  expect(await explain()).toMatch(/^(?![^]*\+\+\+)[^]*writes only UTF-8/);
 });
 
 describe('an edit of YAML keeps what the file says', () => {
@@ -280,12 +289,11 @@ describe('an edit of YAML keeps what the file says', () => {
   });
 });
 
-it('gives the relay of a FIFO queue its ordering, and says how to turn it on', async () => {
-  const { root, run, rewrite } = project({ ...usual, '.env': 'MESSENGER_TRANSPORT_DSN=sqs://default/casts.fifo\n' });
+it('says how to turn on the ordering that the relay of a FIFO queue needs', async () => {
+  const { run, rewrite } = project({ ...usual, '.env': 'MESSENGER_TRANSPORT_DSN=sqs://default/casts.fifo\n' });
   await run('migration', 'outbox', '--write');
   await rewrite('--write');
   expect(await run('relay', '--force', 'no inbox yet', '--write')).toMatchObject({
     warnings: [{ message: expect.stringContaining('Set OUTBOX_ORDER=aggregate') }],
   });
-  expect([...readTree(root).keys()]).toContainEqual(expect.stringContaining('OrderedRows.php'));
 });

@@ -3,8 +3,6 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { describe, expect, test } from 'vitest';
-import { detectApiLevel } from '../../src/outbox-code/older-layouts/api-level.js';
-import { API_LEVEL } from '../../src/workspace/generated.js';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 import { application, library, nxWorkspace, umzugList } from './nx-workspace.js';
@@ -161,7 +159,7 @@ describe('the migration', () => {
   });
 });
 
-test("a library takes the runtime's modules from the package", async () => {
+test('a library borrows the runtime from the service, and does not import the package', async () => {
   const { cwd, run, read, migrate } = open({
     ...nxWorkspace,
     ...library('libs/post', {
@@ -185,16 +183,13 @@ export async function lend(title: string) {
 `,
     ),
   });
-  await run('init', '--runtime', 'package');
+  await run('init');
   await migrate('loans');
   expect(await run('rewrite', 'lend', '--to', 'dual-publish', '--write')).toMatchObject({ outcome: 'written' });
   const generated = globSync('libs/post/src/outbox/**/*.ts', { cwd });
-  expect(generated.map(read).join('').split('\n').length).toBeLessThan(100);
-  expect(read('libs/post/src/outbox/buses/bullmq.ts')).toContain("export * from '@outboxify/runtime/buses/bullmq';");
+  expect(generated.map(read).join('')).not.toContain('@outboxify/');
+  expect(read('libs/post/src/outbox/buses/bullmq.ts')).toContain("lendBus('bullmqBus')");
   expect(await run('update')).toMatchObject({ outcome: 'nothing-to-do' });
-  // A stack of branches is planned before the library has its record of generated files.
-  const owner = { root: 'libs/post', outbox: 'libs/post/src/outbox', orm: null };
-  expect(detectApiLevel({ read: (file) => (generated.includes(file) ? read(file) : null) }, owner)).toBe(API_LEVEL);
   expect(await run('rewrite', 'lend', '--undo', '--write')).toMatchObject({ outcome: 'written' });
   expect(read('libs/post/src/index.ts')).not.toContain('outbox');
 });
@@ -242,6 +237,7 @@ export async function sell(source: DataSource, id: string) {
   test('are set up apart if their databases differ, with the tests that load a handler', async () => {
     const { run, listServices } = open(ferries('CHARTS_DATABASE_URL'));
     expect(listEdited(await run('migration', 'outbox', '--write')).sort()).toEqual([
+      'backend/package.json',
       'tickets/src/app.module.ts',
       'tickets/test/sales.spec.ts',
     ]);
@@ -249,14 +245,19 @@ export async function sell(source: DataSource, id: string) {
     expect(await listServices()).toEqual(['backend/apps/charts', 'backend/apps/tickets']);
   });
 
-  test('give the package to the larger one if they import each other', async () => {
-    const { run } = open({
+  test('each get the package under a name of their own if they import each other', async () => {
+    const { run, read } = open({
       ...ferries('CHARTS_DATABASE_URL'),
       'backend/apps/charts/src/main.ts': "import '../../tickets/src/sales';\n",
       'backend/apps/tickets/src/main.ts': "import '../../charts/src/main';\n",
     });
-    const { config } = await run('init', '--runtime', 'package');
-    expect(config.services.map(({ runtimeImport }) => runtimeImport)).toEqual([undefined, '@outboxify/runtime']);
+    await run('init');
+    for (const name of ['charts', 'tickets']) await run('migration', 'outbox', '--service', name, '--write');
+    const names = Object.keys(JSON.parse(read('backend/package.json')).dependencies);
+    expect(names.filter((name) => name.startsWith('@outboxify/'))).toEqual([
+      expect.stringMatching(/charts$/),
+      expect.stringMatching(/tickets$/),
+    ]);
   });
 
   test('are one service on one database', async () => {
