@@ -11,6 +11,9 @@ import { parseArgs } from 'node:util';
 import { startBroker } from '../scripts/services/rabbitmq.mjs';
 import { startNetwork } from './held-output/network.mjs';
 import { refuse, startKeeper } from './oracle-kit.mjs';
+import { installInRepository } from '../scripts/installed-runtime.mjs';
+
+await installInRepository();
 
 registerHooks(await import('./test-hooks.mjs'));
 const { createDatabase } = await import('../test/drivers/server.ts');

@@ -37,7 +37,7 @@ const examples = {
 
 /** The first pattern that matches a path decides. `edits` are the lines added to files that the project had. */
 const kinds = {
-  runtime: /[/-]runtime\//i,
+  runtime: /\.tgz$|outboxify-bundle\//,
   records: /^\.outboxify\/|(?:outboxify|\.generated)\.json$/,
   schema: /migrations\/|\/Entity\/|\.entity\.ts$|\.prisma$/,
   deploy: /(?:^|\/)deploy\//,
@@ -56,7 +56,7 @@ function measure(name) {
       .filter(Boolean)
       .map((line) => line.split('\t'));
     const cell = (some) =>
-      some.length === 0 ? '' : `${some.length} / ${some.reduce((sum, [added]) => sum + Number(added), 0)}`;
+      some.length === 0 ? '' : `${some.length} / ${some.reduce((sum, [added]) => sum + (Number(added) || 0), 0)}`;
     const kindOf = ([, , file]) => Object.keys(kinds).find((kind) => kinds[kind].test(file));
     const cells = columns.map((kind) => cell(files.filter((each) => kindOf(each) === kind)));
     console.log(`| ${[label, ...cells, cell(files)].join(' | ')} |`);

@@ -53,6 +53,9 @@ ${acknowledges ? '    context.getChannelRef().ack(context.getMessage());\n' : ''
 import { NestFactory } from '@nestjs/core';
 import { Transport } from '@nestjs/microservices';
 import { Mailer } from './mailer';
+import { installInRepository } from '../scripts/installed-runtime.mjs';
+
+await installInRepository();
 
 @Module({ controllers: [Mailer] })
 class Mail {}

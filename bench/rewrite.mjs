@@ -26,6 +26,9 @@ import { ClientProxy } from '@nestjs/microservices';
 import { InjectRepository } from '@nestjs/typeorm';
 import { Repository } from 'typeorm';
 import { Item${n} } from './item-${n}.entity';
+import { installInRepository } from '../scripts/installed-runtime.mjs';
+
+await installInRepository();
 
 @Injectable()
 export class Service${n} {

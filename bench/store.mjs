@@ -18,7 +18,9 @@ const median = (values) => values.toSorted((a, b) => a - b)[Math.floor(values.le
 
 async function measure(dialect) {
   const database = await servers.createDatabase(dialect, `store_${process.pid}`);
-  const generated = (name) => require(path.join(code.folder(dialect, 'rabbitmq'), name));
+  const folder = code.folder(dialect, 'rabbitmq');
+  require(path.join(folder, 'runtime-settings.js'));
+  const generated = (name) => require(path.join(folder, 'node_modules/@outboxify/runtime/dist', name));
   const [{ inTransaction, run }, { store }, { integrationEvent }] = ['database', 'store', 'integration-event'].map(generated);
   const pool = await openPool(database.url);
   if (dialect === 'mariadb') await inTransaction(pool, (transaction) => run(transaction, 'SET GLOBAL innodb_flush_log_at_trx_commit = 1'));

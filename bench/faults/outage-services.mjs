@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { promisify } from 'node:util';
+import { installInRepository, installRuntime } from '../../scripts/installed-runtime.mjs';
 
 const repository = path.resolve(import.meta.dirname, '../..');
 const tools = createRequire(path.join(repository, 'test/tools/mongodb-7/package.json'));
@@ -125,6 +126,8 @@ export function writeService(folder, client, dialect) {
 export async function rewriteService(folder, dialect) {
   const tool = dialect === 'mongodb' ? '' : ` --tool sql --database ${dialect}`;
   for (const command of ['init', `migration outbox --write${tool}`, 'rewrite changePrice --to dual-publish --write']) await outboxify(folder, command);
+  await installInRepository();
+  installRuntime(folder);
 }
 
 export function outboxify(cwd, command) {

@@ -6,8 +6,11 @@ import pg from 'pg';
 
 const require = createRequire(import.meta.url);
 
-/** A file of the generated outbox, by its name. */
-export const generated = (name) => require(path.join(process.env.OUTBOX, name));
+/** A module of the runtime, by its name, with the service's settings. */
+export function generated(name) {
+  require(path.join(process.env.OUTBOX, 'runtime-settings.js'));
+  return require(path.join(process.env.OUTBOX, 'node_modules/@outboxify/runtime/dist', name));
+}
 
 export function openPool(max) {
   const url = process.env.DATABASE_URL;

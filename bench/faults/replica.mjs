@@ -14,7 +14,7 @@ import { generated, openPool } from './pool.mjs';
 const { Queue } = createRequire(new URL('../../test/tools/package.json', import.meta.url))('bullmq');
 const { KILL, KILL_AFTER, SHUTDOWN, FORM, HOLDS, FAILS, IDLE_MS, QUEUE, REDIS_URL } = process.env;
 const [{ dualPublish }, { capture }, { bullmqBus }] = ['scope', 'capture', 'buses/bullmq'].map(generated);
-generated('recovery.js');
+generated('recovery/start').startRecovery({ relay: 'none' });
 
 const pool = (FORM === 'explicit' ? generated('register-database').registerDatabase : generated('join').joinPool)(openPool(6));
 const patience = HOLDS === 'on' ? { maxRetriesPerRequest: null } : { enableOfflineQueue: false };

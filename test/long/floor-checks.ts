@@ -5,16 +5,11 @@ import { expect } from 'vitest';
 import { run } from '../pack/install.js';
 import { buildOldService, type Built, type OldService, type Surroundings } from '../services/outbox-code/floor-kit.js';
 
-export function withPackage(service: OldService): OldService {
-  const [, ...rest] = service.setUp ?? [];
-  return { ...service, setUp: ['init --runtime package', ...rest] };
-}
-
 /** The relay is generated so that it is compiled and checked. No relay runs beside the service, so recovery closes the rows. */
 export async function buildWithRelay(service: OldService, surroundings: Surroundings): Promise<Built> {
   const setUp = [...(service.setUp ?? []), 'relay --transport bull --write'];
   const built = await buildOldService({ ...service, setUp }, surroundings);
-  const file = path.join(built.root, findOutbox(built), 'recovery.js');
+  const file = path.join(built.root, findOutbox(built), 'index.js');
   writeFileSync(file, readFileSync(file, 'utf8').replace("relay: 'process'", "relay: 'none'"));
   return built;
 }
@@ -25,10 +20,7 @@ function findOutbox({ root }: Built): string {
 
 export async function expectOwnChecks(built: Built, { node, database }: Surroundings): Promise<void> {
   const outbox = findOutbox(built);
-  const copy = `${outbox}/runtime/check/main.js`;
-  const main = existsSync(path.join(built.root, copy))
-    ? [copy]
-    : ['--require', `./${outbox}/runtime-settings.js`, 'node_modules/@outboxify/runtime/dist/check/main.js'];
+  const main = ['--require', `./${outbox}/runtime-settings.js`, 'node_modules/@outboxify/runtime/dist/check/main.js'];
   const env = { OUTBOX_TEST_DATABASE_URL: database.url };
   const { code, stdout, stderr } = await run(node, main, { cwd: built.root, env });
   expect(code, stdout + stderr).toBe(0);

@@ -10,7 +10,7 @@ import {
 } from '../services/outbox-code/floor-kit.js';
 import { withBull } from '../services/outbox-code/floor-postgres.js';
 import { service } from '../services/service.js';
-import { buildWithRelay, expectOwnChecks, withPackage } from './floor-checks.js';
+import { buildWithRelay, expectOwnChecks } from './floor-checks.js';
 
 const [node, server, redis] = await Promise.all([service('node-12'), service('mongodb'), service('redis')]);
 
@@ -163,11 +163,11 @@ const globalBluebird = "global.Promise = require('bluebird');";
 describe.skipIf(!node.available || !server.available || !redis.available)('on Node 12', () => {
   it.each([
     ['Mongoose 5.10 in TypeScript', typed],
-    ['Mongoose 5.10, as the package', withPackage(mongoose())],
+    ['Mongoose 5.10', mongoose()],
     ['Mongoose 5.10 with its own Bluebird', mongoose("mongoose.Promise = require('bluebird');")],
     ['Mongoose 5.10 with a global Bluebird', mongoose(globalBluebird)],
     ['mongodb 3.6', driver()],
-    ['mongodb 3.6 with a global Bluebird, as the package', withPackage(driver(globalBluebird))],
+    ['mongodb 3.6 with a global Bluebird', driver(globalBluebird)],
   ])('MongoDB protects a handler of %s', async (_, old) => {
     const surroundings = await onMongodb();
     const built = await buildWithRelay(old, surroundings);

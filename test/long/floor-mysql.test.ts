@@ -10,7 +10,7 @@ import {
 } from '../services/outbox-code/floor-kit.js';
 import { hasServers, onPostgres, withBull } from '../services/outbox-code/floor-postgres.js';
 import { service } from '../services/service.js';
-import { buildWithRelay, expectOwnChecks, withPackage } from './floor-checks.js';
+import { buildWithRelay, expectOwnChecks } from './floor-checks.js';
 
 const [node, server, redis] = await Promise.all([service('node-12'), service('mysql-5.7'), service('redis')]);
 
@@ -155,10 +155,9 @@ export const consume = (print: (label: string) => void) => visits.process(async 
 describe.skipIf(!node.available || !server.available || !hasServers)('on Node 12', () => {
   it.each([
     ['mysql 2 with callbacks', callbackPool],
-    ['mysql 2 with a promisified pool, as the package', withPackage(promisifiedPool)],
+    ['mysql 2 with a promisified pool', promisifiedPool],
     ['Knex 0.20 and mysql 2', knex],
     ['TypeORM 0.2.25 and mysql 2', typeorm('mysql')],
-    ['TypeORM 0.2.25 and mysql 2, as the package', withPackage(typeorm('mysql'))],
   ])('MySQL 5.7 protects a handler of %s', async (_, old) => {
     const surroundings = await onMysql();
     const built = await buildWithRelay(old, surroundings);
@@ -168,12 +167,9 @@ describe.skipIf(!node.available || !server.available || !hasServers)('on Node 12
     await expectExplicitProtection(old, await onMysql());
   });
 
-  it.each([
-    ['a copy', typeorm('postgres')],
-    ['the package', withPackage(typeorm('postgres'))],
-  ])('PostgreSQL protects a handler of TypeORM 0.2.25, with %s', async (_, old) => {
+  it('PostgreSQL protects a handler of TypeORM 0.2.25', async () => {
     const surroundings = await onPostgres(node.url);
-    const built = await buildWithRelay(old, surroundings);
+    const built = await buildWithRelay(typeorm('postgres'), surroundings);
     await expectProtection(built, surroundings);
     await expectOwnChecks(built, surroundings);
   });

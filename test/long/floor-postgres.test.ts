@@ -149,11 +149,10 @@ describe.skipIf(!node.available || !oldestNode.available || !hasServers)('an old
     await expectExplicitProtection(old, await onPostgres(program));
   });
 
-  it('gets the package for TypeScript 3.8 and the target ES5, which Jest 24 loads too', async () => {
+  it('is protected with TypeScript 3.8 and the target ES5, which Jest 24 loads too', async () => {
     const surroundings = await onPostgres(node.url);
     const built = await buildOldService(typescript, surroundings);
     await expectProtection(built, surroundings);
-    expect(existsSync(path.join(built.root, 'src/outbox/runtime'))).toBe(false);
 
     const test = "test('loads', () => expect(require('./dist/outbox').withOutbox).toBeInstanceOf(Function));\n";
     writeFileSync(path.join(built.root, 'loads.test.js'), test);
@@ -167,8 +166,7 @@ describe.skipIf(!node.available || !oldestNode.available || !hasServers)('an old
   it('loads the package on a Node without patterns in exports', async () => {
     const surroundings = await onPostgres(oldestNode.url);
     const old = onPg({ bull: '3.22.0' }, withBull('pool', insertRow));
-    const setUp = ['init --runtime package', ...asSql.slice(1)];
-    await expectProtection(await buildOldService({ ...old, setUp }, surroundings), surroundings);
+    await expectProtection(await buildOldService({ ...old, setUp: asSql }, surroundings), surroundings);
   });
 
   it('runs as legacy code where its promises lose the async context', async () => {
