@@ -14,8 +14,8 @@ const root = temporaryProject({
     require: { 'doctrine/orm': '^3', 'doctrine/migrations': '^3', 'symfony/messenger': '^7.2', 'symfony/uid': '^7.2' },
     autoload: { 'psr-4': { 'App\\': 'src/' } },
   }),
-  'config/packages/doctrine.yaml': 'doctrine:\n  dbal:\n    driver: pdo_pgsql\n',
-  'config/bundles.php': '<?php\nreturn [\n];\n',
+  'config/packages/doctrine.yaml': 'doctrine:\n  dbal:\n    driver: pdo_pgsql\n  orm:\n    auto_mapping: true\n',
+  'config/bundles.php': "<?php return [FrameworkBundle::class => ['all' => true]];",
   'src/Kernel.php': '<?php\nnamespace App;\nclass Kernel {}\n',
   'src/Fact.php': '<?php\nnamespace App;\ninterface Fact {}\n',
   'src/Order/Placed.php':

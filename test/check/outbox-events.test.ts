@@ -27,7 +27,7 @@ const edits: Record<string, readonly [file: string, from: string | RegExp, to: s
   sendInside: [FILE, STORE, STORE + SEND, 'error event-misused'],
   unknownHandle: [FILE, /await transaction.*/, `${save} ${STORE.replace('tx', 'flag')}`, 'warning protection-not-sure'],
   noRoute: [FILE, '(loansRoute)', '([])', 'error missing-route', 'error new-dual-write'],
-  routeNotRecovered: ['src/outbox/routes/loans.js', /recoverRoute\(/, '(', 'error missing-route'],
+  routeNotRecovered: ['src/outbox/routes/loans.js', /recoverRoute(?=\(\s*\{)/, 'Object.assign', 'error missing-route'],
   clientNotOffered: [FILE, /^recoverWith.*/m, '', 'error missing-route', 'warning missing-client'],
   otherQueueOffered: [FILE, 'send(queue)', "send(new Queue('returns'))", 'error missing-client'],
   unknownQueueOffered: [FILE, 'send(queue)', 'send(globalThis.queues.loans)'],

@@ -2,6 +2,8 @@ import { readFileSync } from 'node:fs';
 import { beforeEach, expect, it } from 'vitest';
 import type { Configuration } from '../build/index.js';
 import { createRequire } from 'node:module';
+import path from 'node:path';
+import { builtRuntime } from '../../../scripts/installed-runtime.mjs';
 
 const settings: Configuration = {
   dataLayer: { kind: 'dataLayer', name: 'knex', modules: {} },
@@ -16,7 +18,7 @@ const settings: Configuration = {
 const require = createRequire(import.meta.url);
 
 function loadAnew() {
-  const file = require.resolve('@outboxify/runtime');
+  const file = path.join(builtRuntime, 'index.js');
   delete require.cache[file];
   return require(file);
 }

@@ -6,7 +6,8 @@ import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { isExported } from '../../workspace/entry.js';
 import { hasSymfonyCode } from '../../outbox-code/common/php-application.js';
 import { chain, withChanges } from '../../workspace/changes.js';
-import { hasRelay } from '../../plan/facts.js';
+import { findCodeFile } from '../../outbox-code/common/language.js';
+import { hasDatabase } from '../../workspace/joins.js';
 
 export const NOTICE =
   'The service will itself send an event that was stored but not sent within 30 s; a subscriber can get a duplicate, as when the process died just after a send, or a send failed that had arrived.';
@@ -59,7 +60,10 @@ export function withRecovery(
     plan.poolExport !== undefined ||
     ['joinPool', 'registerDatabase'].some((name) => isExported(workspace, service, name));
   if (plan.followUps.some(({ code }) => code === 'pool-not-joined')) return plan;
-  const isWanted = readRecovery(workspace, service) === null && !hasRelay(workspace, service);
-  if (!isWanted || !isJoined || plan.refusals.length > 0) return plan;
+  const hasSender =
+    readRecovery(workspace, service) !== null || findCodeFile(workspace, service, 'relay/main') !== null;
+  const hasPool =
+    !hasTableCode(workspace, service, role) || (plan.joinedIn ?? []).length > 0 || hasDatabase(workspace, service);
+  if (hasSender || !hasPool || !isJoined || plan.refusals.length > 0) return plan;
   return { ...plan, startsRecovery: true, followUps };
 }
