@@ -7,6 +7,7 @@ import { withLintHeader } from './lint-header.js';
 import { prettierFormatter } from './prettier.js';
 import { directoriesUp } from './style.js';
 import { findRuntimeAround } from '../workspace/layout.js';
+import { isEntry } from '../workspace/entry.js';
 import { withLintFixes } from '../workspace/eslint.js';
 
 /**
@@ -26,6 +27,13 @@ export async function formatChanges(
     else formatted.push(change.before === null ? change : layOut(change));
   }
   return formatted;
+}
+
+/** Formats only the edits of a service's entry, to which several steps of a set-up or an update add lines. */
+export async function formatEntries(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
+  const ofEntries = changes.filter(({ file, before }) => isEntry(file, before));
+  const formatted = await formatChanges(workspace, ofEntries);
+  return changes.map((change) => formatted[ofEntries.indexOf(change)] ?? change);
 }
 
 /** Applies the project's ESLint fixes to formatted changes, and formats again what they alter. Returns the same list if there are none. */

@@ -15,7 +15,7 @@ import {
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { resolveServices } from '../../workspace/services.js';
 import { isInFolder } from '../../workspace/paths.js';
-import { lintChanges } from '../../editing/format.js';
+import { formatEntries, lintChanges } from '../../editing/format.js';
 import type { Change } from '../../workspace/sink.js';
 import { assertServiceRoots, openContext, type CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
@@ -86,7 +86,7 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       : services
           .filter(({ service }) => !libraryOutboxes(workspace).includes(service.outbox))
           .flatMap(({ service }) => joinProblems(workspace, service));
-  planned = await lintChanges(workspace, planned);
+  planned = await lintChanges(workspace, await formatEntries(workspace, planned));
   if (options.write === true)
     planned = chain(planned, await followCreatedFiles(withChanges(workspace, planned), planned));
   // The records come last: of an update that is cut off, the next one knows what it still has to do.

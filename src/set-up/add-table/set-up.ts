@@ -2,7 +2,7 @@
 import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
-import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
+import { formatEntries, formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { checkNewFiles } from '../../editing/types-check.js';
 import { findOldLibraries, findOldPlatform, findOpenNodeRange } from '../../outbox-code/node/floor.js';
 import {
@@ -137,7 +137,7 @@ export async function planSetUp(
   const listing = await withListedMigrations(request, await withEntry(findings, request, joined));
   const plan = withOrmDependency(request, withInboxPurge(request, listing));
   const symfony = checkSymfonyCode(request, plan);
-  const changes = await formatNewChanges(workspace, plan.changes);
+  const changes = await formatNewChanges(workspace, await formatEntries(workspace, plan.changes));
   const generated = await recordCode({ ...request, workspace: withChanges(workspace, symfony.changes) }, plan);
   const writesCode = plan.code.length > 0 && plan.changes.length > 0;
   const isForNode = writesCode && platformOf(service) === 'node';

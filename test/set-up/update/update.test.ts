@@ -264,7 +264,7 @@ describe('outboxify update', () => {
     diskSink(cwd).apply([
       writeGenerated(workspace, service, {
         ...known,
-        files: new Map([...known.files].filter(([name]) => !/^relay\/(?:main|open-database)/.test(name))),
+        files: new Map([...known.files].filter(([name]) => !/^relay\/(?:captured-routes|open-database)/.test(name))),
       }),
     ]);
     edit(cwd, opener, () => '// ours\n');
