@@ -257,6 +257,8 @@ describe('the generated code', () => {
         ['prisma', 'mysql'],
         ['mongoose', 'mongodb'],
       ] as const;
+      const compilerOptions = esm ? nodeEsm : nestStarter;
+      // The package's types are those of every ORM that a program configures, so each has a program of its own.
       for (const [orm, database] of [
         ...stacks,
         ...repetitions(...(['sequelize', 'kysely', 'knex', 'drizzle', 'pg'] as const)).map(
@@ -269,12 +271,13 @@ describe('the generated code', () => {
           mkdirSync(path.dirname(path.join(root, orm, file)), { recursive: true });
           writeFileSync(path.join(root, orm, file), content);
         }
+        writeFileSync(path.join(root, orm, 'package.json'), JSON.stringify({ type: esm ? 'module' : 'commonjs' }));
+        writeFileSync(path.join(root, orm, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
+        const { program, problems } = check(path.join(root, orm));
+        expect(problems).toEqual([]);
+        const count: unknown = expect.toSatisfy((files: number) => files > 3);
+        expect(await lint(program, `${root}/${orm}/source/outbox/relay/*.ts`)).toEqual({ count, problems: [] });
       }
-      writeFileSync(path.join(root, 'package.json'), JSON.stringify({ type: esm ? 'module' : 'commonjs' }));
-      writeFileSync(path.join(root, 'tsconfig.json'), JSON.stringify({ compilerOptions: esm ? nodeEsm : nestStarter }));
-      const { program, problems } = check(root);
-      expect(problems).toEqual([]);
-      expect(await lint(program, `${root}/*/source/outbox/relay/*.ts`)).toEqual({ count: overFive, problems: [] });
     },
   );
 
@@ -304,7 +307,7 @@ describe('the generated code', () => {
     const root = place(project, 'mistake');
     writeFileSync(
       path.join(root, 'source/outbox/routes.ts'),
-      "export type Route = { transport: 'nest' };\nexport const routes = {};\nPromise.resolve();\n",
+      "export const routes = { a: { transport: 'none' } };\nPromise.resolve();\n",
     );
     const { program, problems } = check(root);
     expect(problems).not.toEqual([]);

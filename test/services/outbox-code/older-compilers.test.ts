@@ -77,8 +77,8 @@ function compile(ts: typeof current, style: CodeStyle, { node = 16, strictNullCh
   });
 }
 
-/** "Cannot find module", "implicitly has an 'any' type" and "is of type 'unknown'". */
-const untypedPackageErrors = [2307, 7006, 7031, 2571, 18046];
+/** "Cannot find module", also for a bare import, "implicitly has an 'any' type" and "is of type 'unknown'". */
+const untypedPackageErrors = [2307, 2882, 7006, 7031, 2571, 18046];
 
 /** Without `strictNullChecks`, "is of type 'unknown'" has this form. */
 const isAboutUnknown = (message: string | current.DiagnosticMessageChain): boolean =>

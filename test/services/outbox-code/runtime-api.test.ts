@@ -54,7 +54,8 @@ test('options of the other kind of scope do not compile, and internal exports ar
   ];
   const refused = [...wrong.flatMap(toCalls), 'dualPublish([], { keep: true }, async () => 1);'];
   const lines = [
-    "import { dualPublish, openFrame, withOutbox } from '@outboxify/runtime/scope';",
+    "import { dualPublish, withOutbox } from '@outboxify/runtime/scope';",
+    "import { openFrame } from '@outboxify/runtime/pool/frames';",
     "import { WithOutbox } from '@outboxify/runtime/decorator';",
     "import type { ScopeOptions } from '@outboxify/runtime/scope';",
     'interface Own extends ScopeOptions { label: string }',

@@ -72,7 +72,16 @@ function check(cwd: string, url: string, more = {}): Promise<{ code: unknown; te
 
 function passed(isJoined = true) {
   const names = isJoined
-    ? ['explicit commit', 'explicit rollback', 'commit', 'rollback', 'quiet', 'duplicate', 'relay', 'recovery']
+    ? [
+        'explicit commit',
+        'explicit rollback',
+        'commit',
+        'rollback',
+        'scope of one write',
+        'duplicate',
+        'relay',
+        'recovery',
+      ]
     : ['explicit commit', 'explicit rollback', 'commit', 'rollback', 'duplicate', 'relay'];
   return { code: 0, text: expect.stringMatching(`^${names.map((name) => `ok +${name}.*\n`).join('')}`) as string };
 }
@@ -123,11 +132,11 @@ describe("the check on a team's database", () => {
   });
 
   it.skipIf(!isHere.postgresql).each([
-    ['explicit rollback', 'explicit/outbox-event', 'isOff(options.events)', 'true'],
+    ['explicit rollback', 'explicit/outbox-event', /\(0, \w+\.isOff\)\(options\.events\)/, 'true'],
     ['commit', 'scope/one-transaction/defer', 'run: (onSent) =>', 'run() {}, unused: (onSent) =>'],
     ['rollback', 'orms/join-driver-pool', /\(0, \w+\.joinDriverPool\)\(.*;/, ''],
-    ['quiet', 'scope/one-write/scope', '.measure(due,', '.measure([],'],
-    ['duplicate', 'store/postgresql/rows', "String(rows[0]?.first).startsWith('t')", 'true'],
+    ['scope of one write', 'scope/one-write/scope', '.measure(due,', '.measure([],'],
+    ['duplicate', 'store/postgresql/rows', /String\(.*\.first\)\.startsWith\('t'\)/, 'true'],
     ['relay', 'store/postgresql/row-store', "SET status = 'sent'", "SET status = 'pending'"],
   ])('fails if %s is broken', async (name, stem, right, wrong) => {
     skipRerun();
