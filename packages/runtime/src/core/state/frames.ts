@@ -7,7 +7,7 @@ import { currentTrace, inTrace } from '../../prove/trace.js';
 import type { EventIds, Frame, Scope } from './scope.js';
 import { runWithSharedFunctions, shareFunctions } from './shared-functions.js';
 
-export const frames = processWide('frames', new AsyncLocalStorage<Frame>());
+export const frames: AsyncLocalStorage<Frame> = processWide('frames', new AsyncLocalStorage<Frame>());
 
 /**
  * Set for the work of an outermost scope that is switched off. It still tracks event ids, so that `capture` can replace
