@@ -67,7 +67,7 @@ async function expectRelayed({ database, load, read }: Stack, options: Partial<R
     capturedRoutes: ['both', 'captured'].map((type) => ({ type, transport: 'kafka', destinations: ['orders.*'] })),
     publishers: [publisher],
     metrics,
-    options: quickOptions({ maxAttempts: 1, ...options }),
+    options: quickOptions({ maxAttempts: 1, parts: { ordering: load('relay/in-order').ordering }, ...options }),
     log: () => undefined,
   });
   void relay.start();

@@ -439,7 +439,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
 
   test('outside git it only writes, and goes on after a command that fails', async () => {
     skipRerun();
-    const root = temporaryProject({ ...orderProject, 'src/outbox/routes.ts': '// mine\n' });
+    const root = temporaryProject({ ...orderProject, 'src/outbox/runtime-settings.ts': '// mine\n' });
     const terminal = onTerminal(['--cwd', '.'], root, withoutOrigin);
     await terminal.until('This is not a git repository');
     await terminal.choose('What next?', 'Set up the project');
@@ -449,7 +449,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     await terminal.until('file-exists');
     await terminal.choose('What next?', 'Finish');
     expect(await terminal.done).toBe(0);
-    expect(read(root, 'src/outbox/routes.ts')).toBe('// mine\n');
+    expect(read(root, 'src/outbox/runtime-settings.ts')).toBe('// mine\n');
     expect(terminal.shown()).toContain('not committed. Failed: Add the outbox table (orders)');
   });
 

@@ -64,6 +64,7 @@ function symfonyProject(mapping: Kind, uuids = 'symfony/uid'): string {
       require: { 'doctrine/doctrine-bundle': '*', 'doctrine/doctrine-migrations-bundle': '*', [uuids]: '*' },
       autoload: { 'psr-4': { 'App\\': 'src/' } },
     }),
+    'config/bundles.php': "<?php return [FrameworkBundle::class => ['all' => true]];",
     'composer.lock': JSON.stringify({ packages: installed }),
     'config/packages/doctrine_migrations.yaml':
       "doctrine_migrations:\n    migrations_paths:\n        'DoctrineMigrations': '%kernel.project_dir%/migrations'\n",
@@ -106,8 +107,8 @@ describe.skipIf(!php.available)('Doctrine', () => {
             ),
           ).toBe(0);
         }
-        for (const file of readdirSync(project.root, { recursive: true, encoding: 'utf8' }).filter((name) =>
-          name.endsWith('.php'),
+        for (const file of readdirSync(project.root, { recursive: true, encoding: 'utf8' }).filter(
+          (name) => name.endsWith('.php') && !name.startsWith('outboxify-bundle'),
         ))
           await run(php.url, ['-l', path.join(project.root, file)]);
         expect(await doctrine(project, 'migrate', 'up')).toEqual({ code: 0, output: '' });

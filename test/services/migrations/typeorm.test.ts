@@ -1,8 +1,9 @@
 import { execFile } from 'node:child_process';
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it, vi } from 'vitest';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 import { runMigration } from '../../../src/cli/migration/index.js';
 import { temporaryProject } from '../../project.js';
 import { compile } from '../../outbox-code/problems.js';
@@ -144,7 +145,7 @@ function projectFiles({ typeorm, dialect, language }: Variant): Record<string, s
 }
 
 function linkDependencies(root: string, { typeorm }: Variant): void {
-  mkdirSync(path.join(root, 'node_modules'));
+  installRuntime(root);
   for (const [name, installed] of [
     ['typeorm', typeorm],
     ...['pg', 'mysql2', 'libsql', '@types', 'reflect-metadata'].map((each) => [each, each]),

@@ -50,7 +50,8 @@ async function migration(root: string, table: TableRole, options: Partial<Migrat
   );
   const outcome = JSON.parse(printed.join('')) as ChangeOutcome;
   // These tests are about the table, not the code beside it.
-  return { ...outcome, files: outcome.files.filter((file) => !file.path.startsWith('src/outbox/')) };
+  const reasons = outcome.reasons.filter(({ code }) => code !== 'dependency-added');
+  return { ...outcome, reasons, files: outcome.files.filter((file) => file.path.startsWith('migrations/')) };
 }
 
 /** MySQL's column is `varbinary`, for which the driver returns bytes. */
@@ -83,7 +84,11 @@ describe.each(dialects)('a table that is there, on %s', (dialect) => {
       expect(outcome.reasons[0]?.message).toContain(`: ${refused}. ${hint}`);
       return;
     }
-    expect(outcome.files.map((file) => file.path)).toEqual([`migrations/20250615150640_upgrade_${role}.js`]);
+    const lacksDelivery = role === 'outbox' && !/\bdelivery\b/.test(sql);
+    expect(outcome.files.map((file) => file.path)).toEqual([
+      `migrations/20250615150640_upgrade_${role}.js`,
+      ...(lacksDelivery ? ['migrations/20250615150641_add_outbox_delivery.js'] : []),
+    ]);
     // Written, and not run yet: another one would do the same again.
     expect(await migration(root, role, { db, tableName: role })).toMatchObject({
       outcome: 'nothing-to-do',

@@ -74,9 +74,9 @@ describe.skipIf(!mongodb.available).each(sample)('store and inbox through $orm o
   it('let one delivery of an event work', async () => {
     const { client, database, load, transaction, documents } = project;
     const { isFirstDelivery } = load<typeof Inbox>('inbox');
-    await load<{ createInbox(db: never): Promise<void> }>('create-inbox').createInbox(
-      stack.orm === 'mongodb' ? (client.db() as never) : database,
-    );
+    await project
+      .loadOwn<{ createInbox(db: never): Promise<void> }>('create-inbox')
+      .createInbox(stack.orm === 'mongodb' ? (client.db() as never) : database);
     const effects = client.db().collection('effects');
     let begun = 0;
     const deliver = (
@@ -155,8 +155,6 @@ it.skipIf(!mongodb.available)('migrate-mongo makes and drops the collections', a
 });
 
 it('the generated code compiles with the types of each driver', () => {
-  const folders = sample.map((stack) => place(stack));
-  const [root = ''] = folders;
   const compilerOptions = {
     ...strict,
     target: 'ES2022',
@@ -164,9 +162,8 @@ it('the generated code compiles with the types of each driver', () => {
     moduleResolution: 'nodenext',
     noEmit: true,
   };
-  writeFileSync(
-    path.join(root, 'tsconfig.json'),
-    JSON.stringify({ compilerOptions, include: folders.map((folder) => `../${path.basename(folder)}/src/**/*.ts`) }),
-  );
-  expect(problemsOf(root)).toEqual([]);
+  for (const root of sample.map((stack) => place(stack))) {
+    writeFileSync(path.join(root, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: ['src/**/*.ts'] }));
+    expect(problemsOf(root)).toEqual([]);
+  }
 });

@@ -41,7 +41,8 @@ export async function connect(url: string, useUnifiedTopology: boolean): Promise
 
   beforeAll(async () => {
     symlinkSync(packages.url, path.join(cwd, 'node_modules'), 'junction');
-    installRuntime(path.join(cwd, 'src'));
+    // That folder is shared, so the sources and the build each get the package beside them.
+    for (const folder of ['src', 'dist']) installRuntime(path.join(cwd, folder));
     for (const line of [
       'init',
       'migration outbox --form captured --write',

@@ -52,7 +52,10 @@ export interface MongodbProject {
   readonly client: Client;
   /** What the generated code calls `Database`. */
   readonly database: never;
+  /** Loads a module of the package. */
   load<Module>(file: string): Module;
+  /** Loads a file of the outbox folder. */
+  loadOwn<Module>(file: string): Module;
   transaction<T>(work: (session: Session) => Promise<T>): Promise<T>;
   /** In the order in which they were stored. */
   documents(collection: string): Promise<readonly Document[]>;
@@ -85,6 +88,7 @@ export function place({ orm, tool }: Stack, more: Readonly<Record<string, string
       database: null,
       live: null,
       isConcurrent: false,
+      isManual: true,
     });
     for (const { file, after } of plan.changes) files[file] = after ?? '';
   }
@@ -138,6 +142,7 @@ export async function connect(stack: Stack, server: string): Promise<MongodbProj
     client,
     database,
     load: <Module>(file: string) => load(`@outboxify/runtime/${file.replace(/\.js$/, '')}`) as Module,
+    loadOwn: <Module>(file: string) => load(`./src/outbox/${file}`) as Module,
     transaction: (work) => client.withSession((session) => session.withTransaction(work)),
     documents: (collection) => client.db().collection(collection).find().sort({ occurred_at: 1, _id: 1 }).toArray(),
   };

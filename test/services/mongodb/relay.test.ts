@@ -8,7 +8,7 @@ import type { Document } from 'bson';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { integrationEvent } from '../../../packages/runtime/src/message/integration-event.js';
 import { RelayMetrics } from '../../../packages/runtime/src/telemetry/relay-metrics.js';
-import type * as Listen from '../../../packages/runtime/src/dispatch/relay/listen.js';
+import type * as Listen from '../../../packages/runtime/src/dispatch/relay/listen-mongodb.js';
 import type { RelayOptions } from '../../../packages/runtime/src/dispatch/relay/read-options.js';
 import type { OutboxMessage } from '../../../packages/runtime/src/brokers/shared/publisher.js';
 import type * as RelayModule from '../../../packages/runtime/src/dispatch/relay/relay.js';
@@ -68,7 +68,7 @@ async function publishAll(
         routes,
         publishers: [publisher],
         metrics: new RelayMetrics(),
-        options: quickOptions({ batchSize: 5, ...options }),
+        options: quickOptions({ batchSize: 5, parts: { ordering: load('relay/in-order').ordering }, ...options }),
         log: (_level, event, fields) => log.push({ event, ...fields }),
       }),
   );
@@ -202,9 +202,10 @@ describe.skipIf(!mongodb.available)('a relay on MongoDB', () => {
   });
 
   it('hears of what is stored by the change stream', async () => {
-    const { listen } = project.load<typeof Listen>('relay/listen');
+    const { watchOutbox } = project.load<typeof Listen>('relay/listen');
+    const { openDatabase } = project.loadOwn('relay/open-database');
     let heard = 0;
-    const end = listen(project.url, () => {
+    const end = watchOutbox(openDatabase, project.url, () => {
       heard += 1;
     });
     // It may not follow yet when the first ones are stored.

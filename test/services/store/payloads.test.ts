@@ -74,7 +74,12 @@ async function relay(
       { ...fakePublisher(publish), brokerOfCaptured: () => 'other', publishCaptured: (_, message) => publish(message) },
     ],
     metrics: new RelayMetrics(),
-    options: quickOptions({ maxAttempts: 1, publishTimeoutMs: 20_000, ...options }),
+    options: quickOptions({
+      maxAttempts: 1,
+      publishTimeoutMs: 20_000,
+      parts: { ordering: load('relay/in-order').ordering },
+      ...options,
+    }),
     log: (_, event) => void events.push(event),
   });
   void running.start();
