@@ -3,6 +3,7 @@ import type { CitedCode } from './cited-code.js';
 import { busLabel, findEventName, type Finding } from './finding.js';
 import type { Protection } from './outcome.js';
 import { weakestOf } from './protection.js';
+import type { Place } from './place.js';
 
 export interface RewriteRecord {
   /** `outbox-event` is the explicit form on Node, and `explicit` the one that calls `store` alone. */
@@ -27,6 +28,12 @@ export type Sender = 'recovery' | 'relay' | 'same-database' | 'none';
 /** What a plan that still has open questions would record with the recommended answers. */
 export type PlannedMessages = Pick<RewriteRecord, 'form' | 'messages'>;
 
+/** A sentence, and the code that it is about, unless that is the publish or the whole handler. */
+export interface Fact {
+  readonly text: string;
+  readonly place?: Pick<Place, 'file' | 'line'>;
+}
+
 export interface MessageRecord {
   /** The id of its finding. Missing for a message that the scan pairs with no write. */
   readonly finding?: string | undefined;
@@ -42,7 +49,7 @@ export interface MessageRecord {
   readonly writes: readonly CitedCode[];
   readonly protection: Protection;
   /** Why the protection is no higher: the calls at which the write commits, and other facts as sentences. */
-  readonly cause: { readonly calls: readonly CitedCode[]; readonly facts: readonly string[] };
+  readonly cause: { readonly calls: readonly CitedCode[]; readonly facts: readonly Fact[] };
   readonly sender: Sender;
   /** The call of a helper that already stores it with a write of its own. */
   readonly storedBy?: CitedCode | undefined;

@@ -27,8 +27,7 @@ function isMeant({ file, reason }: SkippedFile): boolean {
 }
 
 function fileProblem(skipped: SkippedFile): KeyedProblem {
-  const { file, message } = skipped;
-  const line = skipped.line ?? Number(/\bline (\d+)/.exec(message)?.[1] ?? 1);
+  const { file, line = 1, message } = skipped;
   return {
     rule: fileNotRead.id,
     severity: isMeant(skipped) ? 'warning' : fileNotRead.severity,

@@ -99,7 +99,8 @@ function verify(
   if (canLoseEvent(protection))
     refuse(
       'nothing-to-protect',
-      stored.flatMap(({ cause }) => cause.facts)[0] ?? 'The write would not share its transaction with the event.',
+      stored.flatMap(({ cause }) => cause.facts)[0]?.text ??
+        'The write would not share its transaction with the event.',
     );
   return { changes, protection, questions };
 }

@@ -30,7 +30,8 @@ export function brokenManifests(workspace: Workspace): readonly SkippedFile[] {
     const file = joinPath(root, 'package.json');
     const text = workspace.read(file);
     if (text === null || isObject(parseLooseJson(text))) return [];
-    return [{ file, reason: 'unparsable', message: `not a JSON object, see line ${lineOfError(text)}` }];
+    const line = lineOfError(text);
+    return [{ file, line, reason: 'unparsable', message: `not a JSON object, see line ${line}` }];
   });
 }
 

@@ -64,7 +64,7 @@ test('tells the limits, and counts a type as delivered only with its serializer 
   const routing = { 'App\\Order\\*': 'events' };
   const serializer = 'Outboxify\\Bundle\\Messenger\\DebeziumSerializer';
   configure(routing);
-  expect((await connector('--write')).stdout).toMatch(/DebeziumSerializer\.php[^]*Set its 'serializer'[^]*DelayStamp/);
+  expect((await connector('--write')).stdout).toMatch(/Set its 'serializer'[^]*DelayStamp/);
   expect((await connector('--write')).stdout).toContain('nothing to do');
   expect((await outboxify(['update', '--format', 'json'], { cwd: root })).stdout).toContain('nothing-to-do');
   expect(delivered()).toEqual([]);

@@ -135,7 +135,7 @@ function withSetUp(
 function assertManifest(workspace: Workspace): void {
   const broken = brokenManifests(workspace).find(({ file }) => file === 'package.json');
   if (broken === undefined) return;
-  const line = Number(/\d+$/.exec(broken.message)?.[0] ?? 1);
+  const { line = 1 } = broken;
   throw new ToolError(`'package.json' (line ${line}) is not JSON, so the stack of the project cannot be detected.`, {
     code: 'manifest-not-json',
     hint: 'Mend it, and run the command again.',

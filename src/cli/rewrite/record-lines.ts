@@ -31,7 +31,7 @@ function describeMoment({ protection, cause }: MessageRecord, group: readonly Me
     quote,
   );
   const at = call === undefined ? '' : ` at ${call}`;
-  const facts = call === undefined ? cause.facts.slice(0, 1).map((fact) => quoteMarkup(fact, quote)) : [];
+  const facts = call === undefined ? cause.facts.slice(0, 1).map(({ text }) => quoteMarkup(text, quote)) : [];
   switch (protection) {
     case 'all-writes':
       return `in one transaction with ${write ?? 'the writes'}.`;
@@ -62,7 +62,7 @@ const OPTIONS: Readonly<Record<RecordedOption, string>> = {
 /** Returns what helps a reviewer to read the patch. */
 export function describePatch({ options, sharedEdits, messages }: RewriteRecord, quote: Quote): readonly string[] {
   return [
-    ...new Set(messages.flatMap(({ cause }) => cause.facts.slice(0, 1).map((fact) => quoteMarkup(fact, quote)))),
+    ...new Set(messages.flatMap(({ cause }) => cause.facts.slice(0, 1).map(({ text }) => quoteMarkup(text, quote)))),
     ...options.map((option) => `${quote(option)} ${OPTIONS[option]}`),
     ...(sharedEdits.length === 0 ? [] : [`It also edits ${listSubjects(sharedEdits.map(quote))}.`]),
   ];

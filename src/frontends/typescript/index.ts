@@ -42,7 +42,7 @@ function readSource(file: string, text: string): Reading {
     const error = syntaxErrorOf(source);
     if (error === null) return { facts: readFacts(file, source) };
     const plain = withoutFlow(text);
-    return plain === null ? unparsable(file, error) : readSource(file, plain);
+    return plain === null ? unparsable(file, `line ${error.line}: ${error.text}`, error.line) : readSource(file, plain);
   } catch (error) {
     // Nesting deeper than the stack: the file is passed over, the scan goes on.
     return unparsable(
@@ -56,6 +56,13 @@ function readSource(file: string, text: string): Reading {
   }
 }
 
-function unparsable(file: string, error: string): Reading {
-  return { skipped: { file, reason: 'unparsable', message: `'${file}' can't be parsed: ${error}` } };
+function unparsable(file: string, error: string, line?: number): Reading {
+  return {
+    skipped: {
+      file,
+      ...(line !== undefined && { line }),
+      reason: 'unparsable',
+      message: `'${file}' can't be parsed: ${error}`,
+    },
+  };
 }

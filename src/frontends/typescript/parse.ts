@@ -54,11 +54,11 @@ function setParents(source: ts.SourceFile): void {
 }
 
 /** First syntax error of a parsed file, for people; null when there is none. */
-export function syntaxErrorOf(source: ts.SourceFile): string | null {
+export function syntaxErrorOf(source: ts.SourceFile): { readonly line: number; readonly text: string } | null {
   const [first] =
     (source as ts.SourceFile & { readonly parseDiagnostics?: readonly ts.DiagnosticWithLocation[] }).parseDiagnostics ??
     [];
   if (first === undefined) return null;
   const { line } = source.getLineAndCharacterOfPosition(first.start);
-  return `line ${line + 1}: ${ts.flattenDiagnosticMessageText(first.messageText, ' ')}`;
+  return { line: line + 1, text: ts.flattenDiagnosticMessageText(first.messageText, ' ') };
 }

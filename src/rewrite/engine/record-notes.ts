@@ -28,7 +28,7 @@ function quote(name: string): string {
 function explain(protection: Protection, messages: readonly MessageRecord[]): readonly string[] {
   const writes = listAlternatives(messages.flatMap((each) => each.writes.map(formatCode)));
   const calls = messages.flatMap(({ cause }) => cause.calls.map(formatCode));
-  const facts = [...new Set(messages.flatMap(({ cause }) => cause.facts))];
+  const facts = [...new Set(messages.flatMap(({ cause }) => cause.facts.map(({ text }) => text)))];
   switch (protection) {
     case 'all-writes':
       return ['A crash leaves all writes up to the publish with their event, or none.'];

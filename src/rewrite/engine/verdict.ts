@@ -36,6 +36,8 @@ class Notes {
 interface Objection {
   readonly cause: string;
   readonly advice: string;
+  /** The piece of syntax that it is about. */
+  readonly subject?: object;
 }
 
 export interface Decision extends Question {
@@ -56,6 +58,7 @@ export class Verdict {
   readonly notes = new Notes();
   private readonly hiddenWork = new Set<Reason>();
   private readonly explained = new Map<string, Pick<Question, 'id' | 'text'>>();
+  private readonly subjects = new Map<object, RefusalCode>();
   private readonly causes = new Map<Reason | Question, string>();
 
   /**
@@ -74,11 +77,16 @@ export class Verdict {
   private addReason(code: RefusalCode, objection: string | Objection | Advice): Reason {
     const given = typeof objection === 'string' ? { message: objection } : objection;
     const reason = 'cause' in given ? { code, message: `${given.cause} ${given.advice}` } : { code, ...given };
+    if ('subject' in given && given.subject !== undefined) this.subjects.set(given.subject, code);
     const known = this.reasons.find(({ message }) => message === reason.message);
     if (known !== undefined) return known;
     this.reasons.push(reason);
     if ('cause' in given) this.causes.set(reason, given.cause);
     return reason;
+  }
+
+  hasRefused(code: RefusalCode, subject: object): boolean {
+    return this.subjects.get(subject) === code;
   }
 
   /** Returns the cause of the first refusal, or else of the first open question. */

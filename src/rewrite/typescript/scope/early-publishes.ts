@@ -118,7 +118,7 @@ export function leaveEarlyPublishes(result: CodemodResult, early: readonly Findi
   };
   const unstored = early.map((finding) => ({
     ...recordMessage(finding, 'gap', 'none'),
-    cause: { calls: [], facts: [describeEarly(finding)] },
+    cause: { calls: [], facts: [{ text: describeEarly(finding) }] },
   }));
   const messages = [...(result.record?.messages ?? []), ...unstored];
   if (result.kind === 'blocked') {

@@ -251,8 +251,7 @@ export function findUnheldQuery(
   unclear: readonly Level[],
 ): WeakSpot | undefined {
   if (isInTransaction || code.context.service.database === 'mongodb') return undefined;
-  const isUnsupported = ({ node }: Level): boolean =>
-    verdict.reasons.some((reason) => reason.code === 'query-unsupported' && reason.message.includes(describe(node)));
+  const isUnsupported = ({ node }: Level): boolean => verdict.hasRefused('query-unsupported', node);
   const level = unclear.find(
     (call) => isUnsupported(call) && endsBefore(call, step) && lastWrites.some((write) => endsBefore(write, call)),
   );

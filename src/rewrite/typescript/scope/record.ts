@@ -4,7 +4,7 @@ import type { Finding } from '../../../core/finding.js';
 import type { Protection } from '../../../core/outcome.js';
 import { isSameSpan } from '../../../core/place.js';
 import { canLoseEvent, isWeaker, weakestOf } from '../../../core/protection.js';
-import { recordMessage, type MessageRecord } from '../../../core/rewrite-record.js';
+import { recordMessage, type Fact, type MessageRecord } from '../../../core/rewrite-record.js';
 import { listAlternatives } from '../../engine/questions/protection.js';
 import { passesThrough } from '../reading/calls/repeated-calls.js';
 import {
@@ -22,6 +22,7 @@ import { type MessageCoverage } from './protection.js';
 import { listLaterHookWrites } from '../sending/one-write.js';
 import type { Part } from './regions.js';
 import { describeHook } from '../rules/triggered-hooks.js';
+import type { Gap } from './gaps.js';
 
 /** Returns the protection of each finding, by its id. */
 export function listProtections(part: Part): readonly (readonly [string, Protection])[] {
@@ -75,18 +76,18 @@ function citeInHandler(step: Level): CitedCode {
 function findLastWrites(
   { draft: { state } }: Part,
   covered: readonly MessageCoverage[],
-): { readonly writes: readonly CitedCode[]; readonly facts: readonly string[] } {
+): { readonly writes: readonly CitedCode[]; readonly facts: readonly Fact[] } {
   const writes: CitedCode[] = [];
-  const overtaken: string[] = [];
+  const overtaken: CitedCode[] = [];
   for (const { send, lastWrites } of covered.filter((each) => !isInCatch(each.send.step)))
     for (const write of lastWrites) {
       const inHooks = listLaterHookWrites(state, write, send.step).toReversed();
       writes.push(...inHooks.map(({ hook, node }) => ({ ...cite(node), hook: describeHook(state.code, hook) })));
-      if (inHooks.length > 0) overtaken.push(formatCode(cite(write.node)));
+      if (inHooks.length > 0) overtaken.push(cite(write.node));
       else writes.push({ ...citeInHandler(write), name: cite(write.node).name });
     }
-  const fact = `Whenever a hook writes, a crash can leave ${listAlternatives(overtaken)} without its event.`;
-  return { writes, facts: overtaken.length === 0 ? [] : [fact] };
+  const text = `Whenever a hook writes, a crash can leave ${listAlternatives(overtaken.map(formatCode))} without its event.`;
+  return { writes, facts: overtaken.slice(0, 1).map((place) => ({ text, place })) };
 }
 
 function findCause(part: Part, covered: readonly MessageCoverage[], protection: Protection): MessageRecord['cause'] {
@@ -96,9 +97,13 @@ function findCause(part: Part, covered: readonly MessageCoverage[], protection: 
   const isOwnDraft = part.rejected === undefined && covered.length > 0;
   const gaps = part.gaps.filter(({ node }) => !isOwnDraft || nodes.has(node));
   if (protection === 'conditional') {
-    const spots = covered.flatMap(({ weakSpot }) => weakSpot?.cause ?? []);
-    const explained = gaps.find(({ cause }) => cause !== null)?.cause;
-    const facts = [explained ?? [], spots[0] ?? [], draft.doubt ?? [], describeSkippedWrite(part, covered)].flat();
+    const [spot] = covered.flatMap(({ weakSpot }) => weakSpot ?? []);
+    const facts = [
+      ...toFacts(gaps).slice(0, 1),
+      ...(spot === undefined ? [] : [{ text: spot.cause, place: cite(spot.level.node) }]),
+      ...(draft.doubt === null ? [] : [{ text: draft.doubt }]),
+      ...describeSkippedWrite(part, covered),
+    ];
     return { calls: gaps.map(({ node }) => cite(node)), facts };
   }
   const hasFact = obstacle !== null || gaps.some(({ isCertain }) => isCertain);
@@ -106,18 +111,22 @@ function findCause(part: Part, covered: readonly MessageCoverage[], protection: 
   return {
     calls: named.filter(({ cause }) => cause === null).map(({ node }) => cite(node)),
     facts: [
-      ...named.flatMap(({ cause }) => cause ?? []),
-      ...(obstacle === null ? [] : [`The write has to commit by itself. ${obstacle}`]),
+      ...toFacts(named),
+      ...(obstacle === null ? [] : [{ text: `The write has to commit by itself. ${obstacle}` }]),
     ],
   };
 }
 
+function toFacts(gaps: readonly Gap[]): readonly Fact[] {
+  return gaps.flatMap(({ node, cause }) => (cause === null ? [] : { text: cause, place: cite(node) }));
+}
+
 /** Says what becomes of a run that skips the writes of a scope which could not begin at an earlier one. */
-function describeSkippedWrite({ rejected, obstacle }: Part, covered: readonly MessageCoverage[]): readonly string[] {
+function describeSkippedWrite({ rejected, obstacle }: Part, covered: readonly MessageCoverage[]): readonly Fact[] {
   const [write] = covered.flatMap(({ hasLastWrite, lastWrites }) => (hasLastWrite ? [] : lastWrites));
   if (rejected === undefined || write === undefined) return [];
   const fact = `If a run skips ${formatCode(cite(write.node))} and still publishes, its last write is an earlier one, which commits by itself.`;
-  return [obstacle === null ? fact : `${fact} ${obstacle}`];
+  return [{ text: obstacle === null ? fact : `${fact} ${obstacle}`, place: cite(write.node) }];
 }
 
 /** Whether a helper with a scope of its own always writes before it publishes, so that no write of the handler is the last. */

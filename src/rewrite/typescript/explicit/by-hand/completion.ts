@@ -22,7 +22,7 @@ import { writeStoredCall } from '../../sending/stored-call-edits.js';
 import type { Code } from '../../reading/code/code.js';
 import { isUnimportedTransaction, listStoredPublishers } from '../../reading/code/event-syntax.js';
 import { Budget } from '../../reading/code/limits.js';
-import { describe, fileOf, isStoredCall, levelsOf, rangeOf } from '../../reading/code/steps.js';
+import { cite, describe, fileOf, isStoredCall, levelsOf, rangeOf } from '../../reading/code/steps.js';
 import { useOf } from '../../reading/code/uses.js';
 import { Tracer } from '../../reading/trace/tracer.js';
 import { hasIdInBody } from '../../rules/id-place.js';
@@ -95,7 +95,9 @@ function findProtection({ event, protection }: Finding): Protection {
 function record(code: Code, finding: Finding, sender: MessageRecord['sender']): MessageRecord {
   const { culprit } = finding.event ?? {};
   const call = culprit && code.callAt(culprit.span);
-  const facts = call ? [`${describe(call)} ${describeEventFault(culprit.cause).what}`] : [];
+  const facts = call
+    ? [{ text: `${describe(call)} ${describeEventFault(culprit.cause).what}`, place: cite(call) }]
+    : [];
   const isLowered = culprit?.cause !== 'earlier-write';
   return {
     ...recordMessage(finding, findProtection(finding), sender),
@@ -105,7 +107,7 @@ function record(code: Code, finding: Finding, sender: MessageRecord['sender']): 
 
 function recordUnstored(finding: Finding): MessageRecord {
   const { file, line } = finding.publish.path[0] ?? finding.publish;
-  const facts = [`The publish at ${file}:${line} is in no 'store', so it stays as it is.`];
+  const facts = [{ text: `The publish at ${file}:${line} is in no 'store', so it stays as it is.` }];
   return { ...recordMessage(finding, 'gap', 'none'), cause: { calls: [], facts } };
 }
 

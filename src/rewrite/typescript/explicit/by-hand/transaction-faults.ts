@@ -1,5 +1,4 @@
 /** Checks the transaction of a `store`: that the database can have one, and what runs in one that the patch has added. */
-import { findCitedPlace } from '../../../../core/cited-code.js';
 import { ts } from '../../../../core/typescript.js';
 import type { RefusalCode } from '../../../engine/reasons.js';
 import { Verdict } from '../../../engine/verdict.js';
@@ -24,10 +23,7 @@ function findDatabaseFaults(event: WrittenEvent, opener: Level, writes: readonly
   const [root] = ts.isCallExpression(opener.node) ? opener.node.arguments : [];
   if (root === undefined) return [];
   const steps = writes.map((write): QueryStep => ({ ...write, frame: opener.frame, root, enlistment: 'needed' }));
-  return listDatabaseObstacles({ ...event, steps }).map(({ code, message }) => ({
-    ...toFault(code, opener.node, message, ''),
-    ...findCitedPlace(message),
-  }));
+  return listDatabaseObstacles({ ...event, steps }).map(({ code, message }) => toFault(code, opener.node, message, ''));
 }
 
 /** Returns why these queries cannot share a transaction with the service's outbox, whatever their handler does. */

@@ -201,6 +201,7 @@ function refuseUnsupported(verdict: Verdict, node: Invocation, link: Link | unde
     verdict.refuse('query-unsupported', {
       cause: `A scope cannot keep ${describe(node)} in its transaction.`,
       advice: 'Move it before the write or after the publish.',
+      subject: node,
     });
 }
 
