@@ -6,6 +6,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { connectedProject } from '../cli/project.js';
 import { temporaryProject } from '../project.js';
 import { expectScanAndRewrite, npm, npx, pack } from './install.js';
+import { globSync } from 'tinyglobby';
 
 const execute = promisify(execFile);
 
@@ -44,7 +45,8 @@ describe('the packed package', () => {
           .filter((name) => name.endsWith('.md'))
           .map((name) => `${room}/${name}`),
       ),
-      ...codemods().flatMap((id) => [`codemods/${id}/README.md`, `dist/codemods/${id}/index.js`]),
+      ...globSync('codemods/**/README.md'),
+      ...codemods().map((id) => `dist/codemods/${id}/index.js`),
       'README.md',
       'CHANGELOG.md',
       'LICENSE',

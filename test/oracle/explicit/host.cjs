@@ -143,7 +143,7 @@ let recoverOnce;
 const beat = () => processWide('recoveryLoop', {}).loop.beat();
 const commands = {
   async run({ programs, isExplicit, patienceMs = 20_000, insertsAtCommit = true, leftOpenMs = 120_000 }) {
-    load('./runtime-settings.js').settings.insertsAtCommit = insertsAtCommit;
+    load('./index.js').configuration().insertsAtCommit = insertsAtCommit;
     Object.assign(limits, { patienceMs, leftOpenMs });
     library.forget?.();
     const outcomes = await Promise.all(programs.map((each) => toOutcome(runProgram(each, isExplicit))));

@@ -56,7 +56,7 @@ describe.skipIf(!postgres.available).for(setUps)(
       const folder = withJoin?.folder ?? placeExplicitRuntime('pg', 'postgresql');
       if (withJoin === null) forgetRuntimes();
       load = createRequire(`${folder}/package.json`);
-      Object.assign(load('./runtime-settings.js').settings, { insertsAtCommit });
+      Object.assign(load('./index.js').configuration(), { insertsAtCommit });
       runtime = {
         ...load('./outbox-event.js'),
         ...load('./capture.js'),
