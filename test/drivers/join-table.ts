@@ -112,7 +112,11 @@ export function describeJoin(kit: () => Kit, hasSavepoints: boolean) {
         await add('a');
         // MongoDB's driver would need its one connection for the commit, too.
         if (database.engine === 'mongodb') await vi.waitUntil(async () => (await database.rows('items')).length > 1);
-        else await runtime.outside(() => Promise.resolve(queries.insert('a'))).catch(ignore);
+        else
+          await runtime
+            .load('./pool/frames.js')
+            .outside(() => Promise.resolve(queries.insert('a')))
+            .catch(ignore);
         await add('b');
       };
       await scope(work, { idleMs: 30 });

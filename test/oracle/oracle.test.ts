@@ -10,6 +10,9 @@ const onPostgres = { engine: 'postgresql', serverUrl: postgres.url } as const;
 /** A batch is a fixed amount of work, so this limit is only there to end one that hangs. */
 const timeout = 600_000;
 
+/** Sabotages edit the package's compiled code. */
+const INSERTION = /await \(0, \w+\.insertCompleted\)\(/;
+
 describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
   it("finds no difference in the tool's rewrites", async () => {
     const rounds = isLong() ? 5 : 1;
@@ -56,9 +59,9 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
     ],
   };
   const sabotages: readonly (readonly [string, Batch['by'], Program, RegExp, string, string])[] = [
-    ['stores no rows', 'hand', plain, /await insertCompleted\(/, 'void (', 'write-without-row'],
+    ['stores no rows', 'hand', plain, INSERTION, 'void (', 'write-without-row'],
     ['notes a send that failed', 'hand', plain, /const watch = /, 'onSent(); const watch = ', 'wrong-note'],
-    ['ignores enlist', 'hand', plain, /return driver\.isRoot\(.*;/, 'return target;', 'write-without-row'],
+    ['ignores enlist', 'hand', plain, /return \w+\.driver\.isRoot\(.*;/, 'return target;', 'write-without-row'],
     [
       'sends at once',
       'hand',
@@ -71,7 +74,7 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
       'keeps the messages of a failed savepoint',
       'hand',
       inTransaction,
-      /discard\(frame\);/g,
+      /\(0, \w+\.discard\)\(frame\);/g,
       '',
       'message-without-write',
     ],
@@ -106,7 +109,7 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
       ...plain,
       body: [{ kind: 'read' }, { kind: 'if', isTaken: true, body: [{ ...write, path: 'port' }, publish] }],
     };
-    const sabotage = (text: string): string => text.replace('await insertCompleted(', 'void (');
+    const sabotage = (text: string): string => text.replace(INSERTION, 'void (');
     const { failures } = await runBatch({
       ...onPostgres,
       by: 'hand',
@@ -141,10 +144,10 @@ describe.skipIf(!postgres.available)('the oracle of subscribers', { timeout }, (
 
   it.each([
     ['takes every delivery for the first', /return isFirst;/, 'return true;', 'effect-twice'],
-    ['ignores enlist', /return driver\.isRoot\(.*;/, 'return target;', 'effect-twice'],
+    ['ignores enlist', /return \w+\.driver\.isRoot\(.*;/, 'return target;', 'effect-twice'],
     ['commits the record first', /savepoints: true, onDup/, 'record: `before`, onDup', 'other-rows'],
     ['acknowledges at once', /afterCommit\(\(\) => (channel.ack\(msg\))\)/, '$1', 'ack-before-commit'],
-    ['does not acknowledge a duplicate', /await options\.onDuplicate\?\.\(\);/g, ';', 'not-acknowledged'],
+    ['does not acknowledge a duplicate', /await \(\(\w+ = options\.onDuplicate\).*;/g, ';', 'not-acknowledged'],
   ])('fails for code that %s', async (...[, guard, replacement, rule]) => {
     skipRerun();
     const sabotage = (text: string): string => text.replace(guard, replacement);

@@ -149,8 +149,8 @@ it.each([100, 400])('a backlog ends under 100 requests a second, with a broker %
 /** Each takes one mechanism out of the engine. The seed is where the search for a failure begins. */
 const mutations = [
   ['sends that start together', 'dispatch/recovery/lane', 'batchSize = 500', 'batchSize = 1', /^(order|end)/, 76],
-  ['sends key by key', 'recovery/send-rows', "order === 'connection'", 'true', /^order/, 2],
-  ['the bound on bytes', 'recovery/claim', /maxBatchBytes = \S+;/, 'maxBatchBytes = Infinity;', /^memory/, 33],
+  ['sends key by key', 'dispatch/recovery/send-rows', "order === 'connection'", 'true', /^order/, 2],
+  ['the bound on bytes', 'dispatch/recovery/claim', /maxBatchBytes = \S+;/, 'maxBatchBytes = Infinity;', /^memory/, 33],
   [
     "a handler's wait for the end",
     'dispatch/recovery/hold',
@@ -173,21 +173,28 @@ const mutations = [
   [
     'the witness that goes alone',
     'dispatch/recovery/witness',
-    'wasUnreached && isDoubtful(headFault)',
+    /wasUnreached && .*\(headFault\)/,
     'false',
     /^stall/,
     56,
   ],
-  ["trust after a witness's evidence", 'recovery/send-rows', /provenMs = \S+;/, 'provenMs = 0;', /^(end|stall)/, 15],
+  [
+    "trust after a witness's evidence",
+    'dispatch/recovery/send-rows',
+    /provenMs = \S+;/,
+    'provenMs = 0;',
+    /^(end|stall)/,
+    15,
+  ],
   [
     'a nack as an answer',
-    'recovery/send-rows',
-    'if (error instanceof DestinationFull)',
+    'dispatch/recovery/send-rows',
+    /if \(error instanceof \w+\.DestinationFull\)/,
     'if (false)',
     /^(stall|end)/,
     33,
   ],
-  ['names left out of the wording', 'recovery/backlog', '({ names }) => names', '() => []', /^wording/, 19],
+  ['names left out of the wording', 'dispatch/recovery/backlog', '({ names }) => names', '() => []', /^wording/, 19],
   ['passing a silent row', 'dispatch/recovery/choose-rows', '< settings.freshClaimMs', '< Infinity', /^stall/, 18],
   ['a hold that only attempts renew', 'dispatch/recovery/lane', '|| isTried ||', '|| true ||', /^end/, 14],
   [
@@ -198,9 +205,9 @@ const mutations = [
     /^(stall|end)/,
     19,
   ],
-  ["the client in a backlog's name", 'recovery/backlog', 'client && `via', 'false && `via', /^client/, 0],
-  ['withdrawing a failed entry', 'pool/quiet-sends', ', beforeFailedResult: beforeError', '', /^outcome/, 20],
-  ["a direct publish's evidence", 'recovery/backlog', 'publishedAt.set', 'publishedAt.has', /^failed/, 191],
+  ["the client in a backlog's name", 'dispatch/recovery/backlog', 'client && `via', 'false && `via', /^client/, 0],
+  ['withdrawing a failed entry', 'core/capture/ordered-sends', ', beforeFailedResult: beforeError', '', /^outcome/, 20],
+  ["a direct publish's evidence", 'dispatch/recovery/backlog', 'publishedAt.set', 'publishedAt.has', /^failed/, 191],
 ];
 
 it.each(mutations)('the simulation fails without %s', async (_, file, from, to, rule, start) => {

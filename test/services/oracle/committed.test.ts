@@ -13,6 +13,7 @@ import { createProxy, listBreaks } from '../../oracle/proxy.js';
 import { temporaryProject } from '../../project.js';
 import { isLong } from '../../repetitions.js';
 import { service } from '../service.js';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 
 const { OUTBOXIFY_TEST_SEEDS: range, OUTBOXIFY_TEST_TOOL: tool } = process.env;
 const [first, last] = (range ?? (isLong() ? '1-4' : '0-1')).split('-').map(Number);
@@ -69,6 +70,7 @@ function linkPackages(cwd, library) {
   mkdirSync(path.join(cwd, 'node_modules/@prisma'), { recursive: true });
   for (const [name, target] of Object.entries(packages))
     symlinkSync(path.resolve(target), path.join(cwd, 'node_modules', name), 'junction');
+  installRuntime(cwd);
 }
 
 /** Returns a function that runs requests in one version of the service, and tells what they have left behind. */
