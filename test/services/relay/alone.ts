@@ -7,8 +7,8 @@ import path from 'node:path';
 import { afterAll } from 'vitest';
 import type { ServiceConfig } from '../../../src/core/config.js';
 import { withConnection } from '../../../src/check/schema/connection.js';
-import { createStatements } from '../../../src/sql/create.js';
-import { tableSpecs } from '../../../src/sql/tables.js';
+import { createStatements, newTable } from '../../../src/sql/create.js';
+import { defaultTables } from '../../../src/sql/tables.js';
 import { renderStandalone } from '../../outbox-code/render.js';
 import { freePort } from './relay-kit.js';
 import { transpile } from '../../transpile.js';
@@ -30,11 +30,8 @@ export async function createOutbox(
   await execute(server, `CREATE DATABASE ${name}`);
   ends.push(() => execute(server, `DROP DATABASE ${name}${database === 'postgresql' ? ' WITH (FORCE)' : ''}`));
   url.pathname = `/${name}`;
-  if (hasTable)
-    await execute(
-      url.href,
-      ...createStatements(tableSpecs.outbox, { schema: null, name: 'outbox', dialect: database }),
-    );
+  const { spec, options } = newTable(defaultTables, 'outbox', database);
+  if (hasTable) await execute(url.href, ...createStatements(spec, options));
   return url.href;
 }
 

@@ -9,6 +9,7 @@ import type { ServiceConfig } from '../../../src/core/config.js';
 import { defaultTables } from '../../../src/sql/tables.js';
 import { renderWithImports } from '../../../src/outbox-code/node/place.js';
 import { renderRelayFiles } from '../../../src/outbox-code/node/relay-files.js';
+import { relayParts } from '../../../src/outbox-code/node/relay-parts.js';
 import { transpile } from '../../transpile.js';
 
 const service: ServiceConfig = {

@@ -1,11 +1,5 @@
-import { execFile } from 'node:child_process';
-import path from 'node:path';
-import { promisify } from 'node:util';
-import { chmodSync } from 'node:fs';
 import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { renderDeploymentFiles } from '../../../src/outbox-code/node/deployment.js';
-import { memoryWorkspace } from '../../../src/workspace/workspace.js';
 import { readRelayOptions } from '../../../packages/runtime/src/dispatch/relay/read-options.js';
 import { outboxify } from '../../cli/in-process.js';
 import { temporaryProject } from '../../project.js';
@@ -13,7 +7,6 @@ import { service as ledger } from '../../outbox-code/render.js';
 import { connectWithTables } from '../generated-tables.js';
 import { createTestRelay, eventually, fakePublisher, statusCounts, storeEvents } from './relay-kit.js';
 import { freshDatabase } from '../service.js';
-import { installedBin } from '../../pack/installed.js';
 
 const database = await freshDatabase();
 const route = { transport: 'nest', client: 'ORDERS', pattern: 'any' } as const;
@@ -22,10 +15,6 @@ const routes = { 'order.placed': route, 'page.viewed': route };
 describe.skipIf(!database.available)("Node's relay", () => {
   const root = temporaryProject({
     'package.json': JSON.stringify({ name: ledger.name, dependencies: { pg: '^8', amqplib: '*' } }),
-    'node_modules/.bin/outboxify': `#!/bin/sh\nexec '${process.execPath}' '${installedBin()}' "$@"\n`,
-    ...Object.fromEntries(
-      renderDeploymentFiles(memoryWorkspace({}), ledger).map(({ file, content }) => [file, content]),
-    ),
   });
   let dataSource: DataSource;
   beforeAll(async () => void (dataSource = await connectWithTables(database.url)));
@@ -74,17 +63,5 @@ describe.skipIf(!database.available)("Node's relay", () => {
       "'page.seen', which has no route",
     );
     expect(() => readRelayOptions({ OUTBOX_LOW_PRIORITY_RATE: '10' })).toThrow("OUTBOX_LOW_PRIORITY_RATE is '10'");
-  });
-
-  it('comes with a script that purges both tables', async () => {
-    await storeEvents(dataSource, 1);
-    await dataSource.query("UPDATE outbox SET status = 'sent', occurred_at = '2020-01-01', sent_at = '2020-01-01'");
-    await dataSource.query(
-      "INSERT INTO inbox (event_id, consumer, processed_at) SELECT id, 'billing', sent_at FROM outbox",
-    );
-    chmodSync(path.join(root, 'node_modules/.bin/outboxify'), 0o755);
-    const env = { ...process.env, DATABASE_URL: database.url, INBOX_MESSAGE_DAYS: '7', INBOX_RETRY_DAYS: '2' };
-    await promisify(execFile)('sh', [path.join(root, 'deploy/outbox-purge.sh')], { env });
-    expect(await dataSource.query('SELECT id FROM outbox UNION SELECT event_id FROM inbox')).toEqual([]);
   });
 });

@@ -64,12 +64,16 @@ describe.skipIf(!isAvailable)("a relay that can't work says why in its log, and 
       [
         'the password of the database is wrong',
         () => ({ DATABASE_URL: withPassword(server.url) }),
-        { event: 'database-fault', reason: /password|denied/, remedy: /^correct user and password in DATABASE_URL/ },
+        {
+          event: 'database-fault',
+          reason: /password|denied/,
+          remedy: /^correct user and password in the database URL/,
+        },
       ],
       [
         'there is no such database',
         () => ({ DATABASE_URL: new URL('/nowhere', server.url).href }),
-        { event: 'database-fault', reason: /nowhere/, remedy: /^correct the name of the database in DATABASE_URL/ },
+        { event: 'database-fault', reason: /nowhere/, remedy: /^correct the name of the database in the database URL/ },
       ],
       [
         'RabbitMQ has no such virtual host',

@@ -93,7 +93,7 @@ describe.skipIf(!php.available || !hasRabbitmq || !database.available)("today's 
     cpSync(path.join(getStored('0.2.0', 'hotel').folder, 'project', stamp), path.join(project, stamp));
     for (const command of [
       'init',
-      'migration outbox --write',
+      'migration outbox --database postgresql --write',
       'migration inbox --write',
       'rewrite GuestController.register --to dual-publish --write',
       'rewrite RoomService.close --to dual-publish --write',

@@ -119,6 +119,7 @@ async function openService(
   const cwd = temporaryProject({
     'package.json': JSON.stringify({
       name: 'shop',
+      private: true,
       main: FILE,
       dependencies: Object.fromEntries([...packages, 'bullmq'].map((name) => [name, '*'])),
     }),
