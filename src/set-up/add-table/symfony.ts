@@ -1,9 +1,12 @@
 import path from 'node:path';
 import { platformOf } from '../../adapters/orms.js';
+import { usualLineEnd } from '../../core/line-ends.js';
 import type { Reason } from '../../core/outcome.js';
 import { isSameCode } from '../../editing/same-code.js';
 import { hasSymfonyCode } from '../../outbox-code/common/php-application.js';
+import { classFile } from '../../outbox-code/common/php-layout.js';
 import { describeStampRisk, hasSendableStamp } from '../../outbox-code/symfony/sendable-stamp.js';
+import { bundleNamespace } from '../../workspace/bundle.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { isInFolder } from '../../workspace/paths.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
@@ -48,10 +51,19 @@ export function checkSymfonyCode(request: MigrationRequest, plan: MigrationPlan)
   );
   const settings = planSettings({ ...request, workspace: withChanges(request.workspace, changes) }, plan, files);
   return {
-    changes: chain(changes, settings.changes),
+    changes: [...chain(changes, settings.changes), ...planKeptStamp(request)],
     refusals: [...foreignFiles(request, plan), ...foreignConfigs(request, files), ...findUnlistedKernels(request)],
     followUps: [...settings.steps, ...problems, ...skipped, ...findManualSteps(request, plan)],
   };
+}
+
+/** A stamp that was kept for queued messages takes its ids from the bundle, since the class beside it is gone. */
+function planKeptStamp({ workspace, service }: MigrationRequest): Change[] {
+  const file = classFile(service, 'EventIdStamp.php');
+  const before = workspace.read(file);
+  if (before === null || before.includes(bundleNamespace) || !before.includes(' EventId::generate(')) return [];
+  const after = before.replace(/^use /m, () => `use ${bundleNamespace}\\EventId;${usualLineEnd(before)}use `);
+  return [{ file, before, after }];
 }
 
 function planSettings(
