@@ -188,7 +188,7 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
     expect(relay.log.at(-1)).toMatchObject({
       level: 'error',
       event: 'outbox-relay.ended',
-      remedy: expect.stringContaining('correct user and password in DATABASE_URL') as string,
+      remedy: expect.stringContaining('correct user and password in the database URL') as string,
     });
     expect(relay.text).toEqual([]);
   });
