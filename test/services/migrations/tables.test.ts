@@ -15,6 +15,7 @@ import { temporaryProject } from '../../project.js';
 import { compile } from '../../outbox-code/problems.js';
 import { repetitions, withoutRerun } from '../../repetitions.js';
 import { freshDatabase } from '../service.js';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
 
 const run = promisify(execFile);
 const database = await freshDatabase();
@@ -216,7 +217,6 @@ function projectFiles({ schema, outbox, inbox, design, isSchemaOfOrm = false }: 
         module: 'CommonJS',
         moduleResolution: 'Node',
         ignoreDeprecations: '6.0',
-        ignoreDeprecations: '5.0',
         outDir: 'dist',
         rootDir: 'src',
         strict: true,
@@ -254,6 +254,7 @@ function linkDependencies(root: string, { typeorm }: Variant): void {
   ] as const) {
     symlinkSync(path.resolve('node_modules', target), path.join(root, 'node_modules', name));
   }
+  installRuntime(root);
 }
 
 async function runTypeorm(root: string, url: string, args: readonly string[]): Promise<string> {
