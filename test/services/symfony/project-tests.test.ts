@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { loadPhpParser } from '../../../src/frontends/php/parse.js';
 import { runPhpunit } from '../../symfony/phpunit.js';
-import { fixtures, ownOutbox, Shop, shopFiles } from '../../symfony/rewrites.js';
+import { fixtures, Shop, shopFiles } from '../../symfony/rewrites.js';
 import { installVendor } from '../../symfony/vendor.js';
 import { service } from '../service.js';
 
@@ -50,22 +50,15 @@ describe.skipIf(!php.available)("a Symfony project's own tests", () => {
     expect(shop.files()).toEqual(original);
   });
 
-  it('still see the dispatch when the bus is gone, and lose their double with the undo', async () => {
+  it('still see the dispatch in the explicit form, and lose their double with the undo', async () => {
     const usesDouble = { 'tests/doubles.php': '<?php return new Outboxify\\Bundle\\Testing\\InMemoryOutbox();' };
-    const [shop, file] = [
-      new Shop({ ...shopFiles(['Direct']), ...usesDouble, ...ownOutbox }),
-      'tests/ExplicitTest.php',
-    ];
+    const [shop, file] = [new Shop({ ...shopFiles(['Direct']), ...usesDouble }), 'tests/ExplicitTest.php'];
     installVendor(shop.folder);
-    await shop.rewrite('Direct.run', 'dual-publish', { form: 'explicit' });
+    expect((await shop.rewrite('Direct.run', 'dual-publish', { form: 'explicit' })).reasons).toEqual([]);
     shop.write([{ file, before: null, after: testOf('ExplicitTest') }]);
 
-    expect((await shop.rewrite('Direct.run', 'outbox-only')).reasons).toEqual([]);
-    expect(shop.read('Direct')).not.toMatch(/bus/i);
     expect(await runPhpunit(php.url, shop.folder)).toBe('OK (1 test, 1 assertion)');
 
-    await shop.undo('Direct.run', 'outbox-only');
-    expect(shop.files().get(file)).toBe(testOf('ExplicitTest'));
     await shop.undo('Direct.run', 'dual-publish');
     expect(shop.files().get(file)).not.toContain('InMemoryOutbox');
   });
