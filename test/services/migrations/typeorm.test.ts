@@ -107,7 +107,6 @@ function projectFiles({ typeorm, dialect, language }: Variant): Record<string, s
               module: 'CommonJS',
               moduleResolution: 'Node',
               ignoreDeprecations: '6.0',
-              ignoreDeprecations: '5.0',
               outDir: 'dist',
               rootDir: 'src',
               strict: true,
