@@ -27,7 +27,7 @@ function isMeant({ file, reason }: SkippedFile): boolean {
 }
 
 function fileProblem(skipped: SkippedFile): KeyedProblem {
-  const { file, line = 1, message } = skipped;
+  const { file, line = 1 } = skipped;
   return {
     rule: fileNotRead.id,
     severity: isMeant(skipped) ? 'warning' : fileNotRead.severity,

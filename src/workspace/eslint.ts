@@ -8,11 +8,10 @@ import { findRuntimeAround } from './layout.js';
 import type { Change } from './sink.js';
 import { eslintSetup, findEslintFolder } from './style-tools.js';
 import { warnOfStyleTool } from './style-warnings.js';
-import { readingOnce, type Workspace } from './workspace.js';
+import { type Workspace } from './workspace.js';
 
 /** Returns the changes with the fixes of the project's installed ESLint in their new lines. If that fails, a change stays as it is, with a warning. */
 export function withLintFixes(workspace: Workspace, changes: readonly Change[]): readonly Change[] {
-  const settings = readingOnce(workspace);
   const sources = changes.filter(({ file, before, after }) => after !== null && after !== before && isLinted(file));
   const fixed = new Map<Change, string>();
   for (const [folder, group] of Map.groupBy(sources, ({ file }) => findEslintFolder(workspace, file))) {

@@ -21,12 +21,7 @@ function withStem(file: string, replace: (stem: string) => string | undefined): 
   return (replace(stem) ?? stem) + file.slice(stem.length);
 }
 
-/** Returns a module's path among the sources. An extension is kept. */
-export function toSourcePath(name: string): string {
-  return withStem(name, (stem) => sourcesByName().get(stem));
-}
-
-/** The reverse of `toSourcePath`. A default variant has the name of its module. */
+/** Returns the name of the module with this path among the sources. An extension is kept. A default variant has the name of its module. */
 export function toModuleName(source: string): string {
   namesBySource ??= new Map([...sourcesByName()].map(([name, stem]) => [stem, name.replace(/\.default$/, '')]));
   return withStem(source, (stem) => namesBySource?.get(stem));

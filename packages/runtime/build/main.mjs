@@ -48,6 +48,17 @@ function write(file, ...lines) {
 /** @type {(from: string, to: string) => string} */
 const specifier = (from, to) => `'${'../'.repeat(from.split('/').length - 1) || './'}${to}.js'`;
 
+/**
+ * Puts each `require` of a library into a `try`. A bundler then does not fail for a library that the service lacks, and
+ * the call can be made again in an ES module.
+ * @type {(file: string, text: string) => string}
+ */
+function forBundlers(file, text) {
+  const again = `require(${specifier(file.slice(1), 'external')}).requireAgain($1, error)`;
+  const guarded = `(() => { try { return $&; } catch (error) { return ${again}; } })()`;
+  return file.endsWith('.js') ? text.replace(/\brequire\(("[^."]+[^"]*"|s)\)/g, guarded) : text;
+}
+
 /** @type {(stem: string) => string} Reads a source, and points its imports of the database to the configured one. */
 function readSource(stem) {
   const database = names.get(stem)?.startsWith('relay/') ? 'relay/database' : sources.database;
@@ -89,7 +100,7 @@ function writeLent() {
     'lent.js',
     "require('./lend.js').lend({",
     ...homes.map(([name, module]) => `  ${name}: () => require('./${module}.js'),`),
-    `  nestBus: () => { try { return module.require('./${LATE_BUS}.js'); } catch (error) { return undefined; } },`,
+    `  nestBus: () => { try { return Reflect.get(module, 'require').call(module, './${LATE_BUS}.js'); } catch (error) { return undefined; } },`,
     '});',
   );
 }
@@ -145,7 +156,10 @@ function writeAdapter({ kind, name, path: stem, modules }) {
 
 const texts = new Map([
   ...stems.map((stem) => [`/${stem}.ts`, readSource(stem)]),
-  ...['index.ts', 'lend.ts', 'prepack.ts'].map((file) => [`/${file}`, readFileSync(`build/${file}`, 'utf8')]),
+  ...['external.ts', 'index.ts', 'lend.ts', 'prepack.ts'].map((file) => [
+    `/${file}`,
+    readFileSync(`build/${file}`, 'utf8'),
+  ]),
 ]);
 // Drizzle declares `SQL` once for CommonJS and once for ES modules, and neither is assignable to the other.
 const drizzle = '/orms/drizzle/database.ts';
@@ -160,7 +174,7 @@ const program = ts.createProgram([...texts.keys()], options, host);
 const checker = program.getTypeChecker();
 
 rmSync('dist', { recursive: true, force: true });
-const { emitSkipped, diagnostics } = program.emit(undefined, (file, text) => write(file, text));
+const { emitSkipped, diagnostics } = program.emit(undefined, (file, text) => write(file, forBundlers(file, text)));
 if (emitSkipped) throw new Error(ts.formatDiagnostics(diagnostics, host));
 for (const module of variantsByModule.keys()) writeSelector(module);
 writeSelector('relay/database', 'database');

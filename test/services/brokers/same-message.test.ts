@@ -271,7 +271,7 @@ describe.skipIf(!kafka.available)('on Kafka', () => {
   it.each(serializers(serialize))('Nest, with %s serializer', async (_, options) => {
     const { topic, receive } = await subscribe();
     await compare({
-      ...throughNest(new nest.ClientKafka({ client: config, producer, producerOnlyMode: true, ...options }), options),
+      ...throughNest(new nest.ClientKafka({ client: config, producer, producerOnlyMode: true, ...options })),
       receive,
       differences: ['Time of arrival', 'Event id', 'Trace'],
       call: (draw) => [
@@ -356,7 +356,7 @@ describe.skipIf(!rabbitmq.available)('on RabbitMQ', () => {
     const { queue, receive } = await subscribe();
     const defaults = { urls: [rabbitmq.url], queue, noAssert: true, headers: { service: 'shop' } };
     await compare({
-      ...throughNest(new nest.ClientRMQ({ ...defaults, ...options }), options),
+      ...throughNest(new nest.ClientRMQ({ ...defaults, ...options })),
       receive,
       differences: ['Durability', 'Event id', 'Trace'],
       call: (draw) => [
@@ -408,7 +408,7 @@ describe.skipIf(!redis.available)('on Redis', () => {
     const { hostname: host, port } = new URL(redis.url);
     const call = (draw) => ['emit', channel, draw.pick(draw.value(), draw.text())];
     await compare({
-      ...throughNest(new nest.ClientRedis({ host, port: Number(port), ...options }), options),
+      ...throughNest(new nest.ClientRedis({ host, port: Number(port), ...options })),
       receive,
       call,
     });
@@ -543,7 +543,7 @@ describe.skipIf(!natsServer.available)('on NATS', () => {
   it.each(serializers(serialize))('Nest, with %s serializer', async (_, options) => {
     const { subject, receive } = await subscribe();
     await compare({
-      ...throughNest(new nest.ClientNats({ ...config, headers: { service: 'shop' }, ...options }), options),
+      ...throughNest(new nest.ClientNats({ ...config, headers: { service: 'shop' }, ...options })),
       receive,
       call: ({ pick, value, headers }) => [
         'emit',
@@ -570,7 +570,7 @@ describe('on MQTT', () => {
     async (_, options) => {
       const { url, receive } = await subscribe();
       await compare({
-        ...throughNest(new nest.ClientMqtt({ url, ...options }), options),
+        ...throughNest(new nest.ClientMqtt({ url, ...options })),
         receive,
         differences: ['Durability'],
         call: (draw) => [
@@ -600,7 +600,7 @@ it.each(serializers(encodePacket))('on TCP, Nest with %s serializer', async (_, 
   const onPacket = (packet) => seen.push({ body: Buffer.from(JSON.stringify(packet)) });
   const port = await listen((socket) => new nest.JsonSocket(socket).on('message', onPacket));
   await compare({
-    ...throughNest(new nest.ClientTCP({ host: '127.0.0.1', port, ...options }), options),
+    ...throughNest(new nest.ClientTCP({ host: '127.0.0.1', port, ...options })),
     receive,
     call: ({ pick, value, text }) => [
       'emit',

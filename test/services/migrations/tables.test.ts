@@ -9,8 +9,8 @@ import { runMigration } from '../../../src/cli/migration/index.js';
 import type { TableDesign } from '../../../src/core/config.js';
 import { checkUrl } from '../../../src/check/schema/check.js';
 import { withConnection } from '../../../src/check/schema/connection.js';
-import { createStatements } from '../../../src/sql/create.js';
-import { defaultTables, outboxTable } from '../../../src/sql/tables.js';
+import { createStatements, newTable } from '../../../src/sql/create.js';
+import { defaultTables } from '../../../src/sql/tables.js';
 import { temporaryProject } from '../../project.js';
 import { compile } from '../../outbox-code/problems.js';
 import { repetitions, withoutRerun } from '../../repetitions.js';
@@ -161,7 +161,10 @@ describe.skipIf(!database.available).each([...withoutRerun('typeorm'), ...repeti
       const rules = async (): Promise<readonly string[]> =>
         (await checkUrl(url, defaultTables, ['outbox'])).problems.map(({ rule }) => rule);
       await withConnection(url, (connection) =>
-        connection.execute(createStatements(outboxTable, { schema: null, name: 'outbox' })[0] ?? ''),
+        connection.execute(
+          createStatements(newTable(defaultTables, 'outbox', 'postgresql').spec, { schema: null, name: 'outbox' })[0] ??
+            '',
+        ),
       );
       const root = temporaryProject(projectFiles(variant));
       linkDependencies(root, variant);

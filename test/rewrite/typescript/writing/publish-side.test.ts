@@ -149,7 +149,7 @@ async function twice(id) { await tell('x', { id }); await tell('x', { id }).catc
 });
 
 test('one event goes to two clients on a route each', async () => {
-  const { agree, obstacles, read, write, run } = await closedProject(
+  const { agree, obstacles, read, run } = await closedProject(
     nest("@Inject('BUS') private bus: ClientProxy, @Inject('BUS_2') private other: ClientProxy", {
       one: "this.other.emit('lent', { id });",
       piped: "await this.bus.emit('due', { id }).pipe(timeout(5)).toPromise();",

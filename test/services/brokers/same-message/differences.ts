@@ -56,7 +56,3 @@ export function withoutIds(value: unknown): unknown {
   const kept = Object.entries(value).filter(([name, field]) => !isAdded(name, field));
   return Object.fromEntries(kept.map(([name, field]) => [name, withoutIds(field)]));
 }
-
-function isJson(value: unknown): boolean {
-  return typeof value === 'string' && value.startsWith('{');
-}

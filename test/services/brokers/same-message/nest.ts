@@ -15,7 +15,7 @@ export function encode(data): object {
   return { tenant: tenant.getStore(), ...data, takenAt: Number(data.takenAt), price: data.price.toFixed?.(1) };
 }
 
-export function throughNest(client, options: { serializer?: object }): Omit<Subject, 'call' | 'receive'> {
+export function throughNest(client): Omit<Subject, 'call' | 'receive'> {
   onTestFinished(() => client.close());
   return {
     client,

@@ -1,0 +1,50 @@
+import { execFileSync } from 'node:child_process';
+import { symlinkSync } from 'node:fs';
+import path from 'node:path';
+import { buildSync } from 'esbuild';
+import { expect, it } from 'vitest';
+import { installRuntime } from '../../scripts/installed-runtime.mjs';
+import { unusedTarball } from '../cli/tarball.js';
+import { runOk } from '../command-line.js';
+import { temporaryProject } from '../project.js';
+
+it('a service without Nest can be bundled with the runtime, as CommonJS and as an ES module', async () => {
+  const cwd = temporaryProject({
+    ...unusedTarball,
+    'package.json': JSON.stringify({
+      name: 'orders',
+      private: true,
+      type: 'module',
+      dependencies: { kysely: '*', pg: '*' },
+    }),
+    'src/main.js': `import { Kysely, PostgresDialect } from 'kysely';
+import pg from 'pg';
+
+const db = new Kysely({ dialect: new PostgresDialect({ pool: new pg.Pool({ host: '127.0.0.1', port: 1 }) }) });
+console.log(db.selectFrom('orders').selectAll().compile().sql);
+`,
+  });
+  await runOk(cwd, ['migration', 'outbox', '--tool', 'sql', '--form', 'captured', '--write']);
+  installRuntime(cwd);
+  const external = ['kysely', 'pg'];
+  for (const name of external)
+    symlinkSync(path.resolve('node_modules', name), path.join(cwd, 'node_modules', name), 'junction');
+  for (const [format, outfile] of [
+    ['cjs', 'main.cjs'],
+    ['esm', 'main.mjs'],
+  ] as const) {
+    const options = { bundle: true, platform: 'node', metafile: true, logLevel: 'silent' } as const;
+    const { metafile } = buildSync({
+      ...options,
+      absWorkingDir: cwd,
+      entryPoints: ['src/main.js'],
+      external,
+      format,
+      outfile,
+    });
+    expect(Object.keys(metafile.inputs)).toContain('node_modules/@outboxify/runtime/dist/index.js');
+    expect(Object.keys(metafile.inputs).join()).not.toContain('brokers/nest/bus');
+    const env = { OUTBOX_RECOVERY: 'off' };
+    expect(execFileSync(process.execPath, [outfile], { cwd, env, encoding: 'utf8' })).toBe('select * from "orders"\n');
+  }
+});
