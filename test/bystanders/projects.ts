@@ -33,7 +33,7 @@ function copyService(engine: Engine): string {
     [DRIVERS[engine], 'amqplib', 'ioredis', 'p-limit', 'ws'].map((name) => [name, '*']),
   );
   const folder = temporaryProject({
-    'package.json': JSON.stringify({ name: 'orders', main: 'src/main.js', dependencies }),
+    'package.json': JSON.stringify({ name: 'orders', private: true, main: 'src/main.js', dependencies }),
   });
   cpSync('fixtures/bystanders/src', path.join(folder, 'src'), { recursive: true });
   cpSync(`fixtures/bystanders/stores/${DRIVERS[engine]}.js`, path.join(folder, 'src/store.js'));

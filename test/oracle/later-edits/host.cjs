@@ -13,7 +13,7 @@ const listeners = new Map();
 const report = (notice, isFound) => listeners.get(notice)?.(isFound);
 
 function sumOf(metric) {
-  const lines = isRewritten ? load('outbox/runtime/scope-metrics').scopeMetrics().split('\n') : [];
+  const lines = isRewritten ? load('../node_modules/@outboxify/runtime/dist/scope-metrics').scopeMetrics().split('\n') : [];
   return lines.filter((line) => line.startsWith(metric)).reduce((sum, line) => sum + Number(line.split(' ').pop()), 0);
 }
 
@@ -40,7 +40,7 @@ async function main() {
       .handle(id)
       .catch(() => 0);
   globalThis.clients = await connectClients({ ports, count, countInScope, report });
-  const limits = isRewritten && process.env.LIMIT_MS ? load('outbox/runtime/output/hold').holdLimits : {};
+  const limits = isRewritten && process.env.LIMIT_MS ? load('../node_modules/@outboxify/runtime/dist/output/hold').holdLimits : {};
   for (const name of Object.keys(limits)) limits[name] = Number(process.env.LIMIT_MS);
   await Promise.all([1, 2, 3, 4, 5].map(() => count('none')));
   await request(edits[0], 'first');

@@ -6,7 +6,7 @@ const { db } = require('./src/db');
 const queues = Object.values(require('./src/queues'));
 
 // A request that is stopped at its commit counts as dead, so the next one's reads need not wait for it.
-require('./src/outbox/runtime/output/hold').holdLimits.tableMs = 0;
+require('./node_modules/@outboxify/runtime/dist/output/hold').holdLimits.tableMs = 0;
 
 const names = process.argv.slice(2);
 const handlers = Object.assign({}, ...names.map((name) => require(`./src/${name}`)));
