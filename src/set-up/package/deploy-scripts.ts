@@ -32,7 +32,7 @@ export function findPartialInstalls(workspace: Workspace, home: string): string[
     const text = readScript(workspace, file);
     if (text.includes('outboxify-runtime')) return false;
     // A module of that name need not be the framework's configuration.
-    if (/\bserverless\.[jt]s$/.test(file) && !/\b(?:provider|functions)\b/.test(text)) return false;
+    if (/\bserverless\.[jt]s$/.test(file) && !/\bprovider\b|\bfunctions\s*[:,]/.test(text)) return false;
     if (!isOuterImage && !OTHER_INSTALLER.test(file) && !copiesManifest(text) && !WRITES_MANIFEST.test(text))
       return false;
     if (isBeside(file)) return text.includes(path.basename(workspace.root)) || /^(?:\.\.\/)+[^/]+$/.test(file);
