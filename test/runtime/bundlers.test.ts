@@ -48,3 +48,23 @@ console.log(db.selectFrom('orders').selectAll().compile().sql);
     expect(execFileSync(process.execPath, [outfile], { cwd, env, encoding: 'utf8' })).toBe('select * from "orders"\n');
   }
 });
+
+it('an ES module can import the package before it is configured, as a bundle does that leaves it out', () => {
+  const cwd = temporaryProject({
+    'main.mjs': `import { configure } from '@outboxify/runtime';
+import { dataLayer } from '@outboxify/runtime/data-layers/pg';
+import { dialect } from '@outboxify/runtime/dialects/postgresql';
+import { bullmqBus } from '@outboxify/runtime/buses/bullmq';
+import { RelayMetrics } from '@outboxify/runtime/relay/metrics';
+import { store } from '@outboxify/runtime/store';
+
+const columns = { aggregateType: 'a', aggregateId: 'b', messageType: 'c' };
+configure({ dataLayer, dialect, outbox: 'outbox', inbox: 'inbox', schema: '', columns });
+console.log(({ ...bullmqBus }).transport, new RelayMetrics() instanceof RelayMetrics);
+await store(null, {}, { type: 'placed' }).catch(({ message }) => console.log(message));
+`,
+  });
+  installRuntime(cwd);
+  const output = execFileSync(process.execPath, ['main.mjs'], { cwd, encoding: 'utf8' });
+  expect(output).toMatch(/^bullmq true\nCannot store 'placed': no transaction is active/);
+});

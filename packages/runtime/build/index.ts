@@ -34,8 +34,9 @@ export const instanceName = manifest.name.replace('@outboxify/runtime', 'package
 /** All instances of one name in a process share their state, so their settings are compared through a global. */
 const firstSettings = Symbol.for(`outboxify.settings.v1${instanceName.slice('package'.length)}`);
 let current: Configuration | undefined;
+const waiting: (() => void)[] = [];
 
-/** Call this before any other module of the package is loaded. A further call must give the same settings. */
+/** Call this before the package is used. A further call must give the same settings. */
 export function configure(given: Configuration): void {
   const { minVersion = version, insertsAtCommit = false, ...settings } = given;
   if (version.localeCompare(minVersion, 'en', { numeric: true }) < 0)
@@ -55,8 +56,17 @@ export function configure(given: Configuration): void {
   Reflect.set(globalThis, firstSettings, first);
   // Services in one process may be updated one by one.
   current = { ...given, insertsAtCommit: insertsAtCommit && current?.insertsAtCommit !== false };
+  for (const call of waiting.splice(0)) call();
   // eslint-disable-next-line @typescript-eslint/no-require-imports
   require('./lent.js');
+}
+
+export function isConfigured(): boolean {
+  return current !== undefined;
+}
+
+export function afterConfiguration(call: () => void): void {
+  waiting.push(call);
 }
 
 /** Returns what `configure` was given. */

@@ -79,11 +79,32 @@ function locateExports(module) {
   return homes;
 }
 
+/** @type {(stem: string, name: string) => 'function' | 'object' | 'type'} */
+function kindOfExport(stem, name) {
+  const exported = checker.tryGetMemberInModuleExports(
+    name,
+    checker.getSymbolAtLocation(program.getSourceFile(`/${stem}.ts`)),
+  );
+  const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
+  if (symbol.flags & (ts.SymbolFlags.Function | ts.SymbolFlags.Class)) return 'function';
+  if (!(symbol.flags & ts.SymbolFlags.Value)) return 'type';
+  return checker.getTypeOfSymbol(symbol).getCallSignatures().length > 0 ? 'function' : 'object';
+}
+
 /** @type {(module: string) => void} Writes a module under its name. What is not public is marked as deprecated. */
 function writeForwarder(module) {
   const source = specifier(module, sources[module]);
   const lent = module === LATE_BUS ? [`require('../lend.js').lend({ nestBus: () => module.exports });`] : [];
-  write(`${module}.js`, `module.exports = require(${source});`, ...lent);
+  const kinds = Object.groupBy(locateExports(module), ([name, stem]) => kindOfExport(stem, name));
+  const [functions, objects] = [kinds.function, kinds.object].map((list = []) =>
+    JSON.stringify(list.map(([name]) => name)),
+  );
+  write(
+    `${module}.js`,
+    `if (require(${specifier(module, 'index')}).isConfigured()) module.exports = require(${source});`,
+    `else require(${specifier(module, 'early')}).standIn(exports, ${functions}, ${objects}, () => require(${source}));`,
+    ...lent,
+  );
   const declarations = [...locateExports(module).keys()].map((name) => {
     const warning = entryPoints[module]?.includes(name) ? '' : '/** @deprecated Not part of the public API. */ ';
     return `export { ${warning}${name} } from ${source};`;
@@ -156,7 +177,7 @@ function writeAdapter({ kind, name, path: stem, modules }) {
 
 const texts = new Map([
   ...stems.map((stem) => [`/${stem}.ts`, readSource(stem)]),
-  ...['external.ts', 'index.ts', 'lend.ts', 'prepack.ts'].map((file) => [
+  ...['early.ts', 'external.ts', 'index.ts', 'lend.ts', 'prepack.ts'].map((file) => [
     `/${file}`,
     readFileSync(`build/${file}`, 'utf8'),
   ]),

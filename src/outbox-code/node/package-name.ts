@@ -7,7 +7,7 @@ import { isSource, projectOf } from '../../editing/project.js';
 import { isNxLibrary } from '../../workspace/applications.js';
 import { manifestIn } from '../../workspace/json.js';
 import { findManifests, findManifestsBeside } from '../../workspace/manifests.js';
-import { foldersUp, isInFolder, isOfTests, joinPath } from '../../workspace/paths.js';
+import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
 import { mayBePublished } from '../../workspace/published.js';
 import { ANY_PACKAGE_NAME, packageName } from '../../workspace/runtime-package.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
@@ -52,9 +52,7 @@ function isLoadedByOthers(workspace: Workspace, root: string): boolean {
   const beside = (workspace.surroundings?.files() ?? []).filter(
     (file) => isSource(file) && workspace.read(file)?.includes(word),
   );
-  return [...project.filesMentioning(word), ...beside].some(
-    (file) => !isInside(file) && !isOfTests(file) && importsService(file),
-  );
+  return [...project.filesMentioning(word), ...beside].some((file) => !isInside(file) && importsService(file));
 }
 
 function locateInRepository({ surroundings }: Workspace, root: string): string {
