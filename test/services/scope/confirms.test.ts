@@ -24,6 +24,7 @@ describe.skipIf(!postgres.available || !rabbitmq.available).each([
     const backlog = { name: 'items', isAhead: () => null, add: async () => void queued.push('a') };
     kit.runtime.load('./under-way.js').recovery.hooks = {
       closeRows: null,
+      onPublish: ignore,
       deleteRows: kit.runtime.load('./note-rows.js').deleteRows,
       findBacklog: () => ({ ...backlog, isOutage: (error) => isOutageOfSend(undefined, error, []) }),
     };
