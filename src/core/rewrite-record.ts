@@ -28,7 +28,7 @@ export type Sender = 'recovery' | 'relay' | 'same-database' | 'none';
 /** What a plan that still has open questions would record with the recommended answers. */
 export type PlannedMessages = Pick<RewriteRecord, 'form' | 'messages'>;
 
-/** A sentence, and the code that it is about, unless that is the publish or the whole handler. */
+/** A sentence, and the place of the code that it is about, if the planner knows one. */
 export interface Fact {
   readonly text: string;
   readonly place?: Pick<Place, 'file' | 'line'>;

@@ -320,6 +320,7 @@ async function generated(orm: string, dialect: Dialect) {
     notes: { ...((await load('legacy-send')) as object), ...((await load('send-notes')) as object) },
     inbox: (await load('inbox')) as typeof Inbox,
     relay: (await load('relay/relay')) as typeof RelayModule,
+    load,
   };
 }
 
@@ -460,7 +461,13 @@ describe.each(orms.flatMap(({ name, dialects, connect }) => dialects.map((dialec
         const {
           store: { storeAll },
           relay: { Relay },
+          load,
         } = await generated(name, dialect);
+        // The relay of such a service opens the database through the driver.
+        const own = /^(?:drizzle|prisma|mikro-orm)/.test(name)
+          ? await (await load('relay/open-database')).openDatabase(url)
+          : null;
+        if (own !== null) ends.push(() => own.close());
         const events = Array.from({ length: 300 }, (_, index) => ({
           event: integrationEvent({ index, text: 'thanks 😀 𠮷野家' }),
           type: index === 7 ? 'order.odd' : index === 8 ? 'order.unknown' : 'order.placed',
@@ -479,7 +486,7 @@ describe.each(orms.flatMap(({ name, dialects, connect }) => dialects.map((dialec
         const relays = [1, 2].map(
           () =>
             new Relay({
-              database: database.database,
+              database: (own ?? database).database,
               publishers: [publisher],
               routes: { 'order.placed': route, 'order.odd': route },
               metrics: new RelayMetrics(),

@@ -57,12 +57,11 @@ describe('metrics of a service that has OpenTelemetry', () => {
 describe('the metrics of generated code', () => {
   it.each([
     ['prom-client', { 'prom-client': '^15', '@opentelemetry/api': '^1', '@opentelemetry/sdk-metrics': '^2' }],
-    ['@opentelemetry/api', { '@opentelemetry/api': '^1', '@opentelemetry/sdk-metrics': '^2' }],
+    ['opentelemetry', { '@opentelemetry/api': '^1', '@opentelemetry/sdk-metrics': '^2' }],
     [null, { '@opentelemetry/api': '^1' }],
   ])('stand on %s where the service does', (expected, dependencies) => {
     const style = codeStyleOf(memoryWorkspace({ 'package.json': JSON.stringify({ dependencies }) }), { root: '.' });
-    const files = renderAll(style, ['amqp']).filter(({ file }) => file.endsWith('/telemetry/registry.ts'));
-    expect(files).toHaveLength(1);
-    for (const { content } of files) expect(/from '([^'.]+)'/.exec(content)?.[1] ?? null).toBe(expected);
+    const { content } = renderAll(style, ['amqp']).find(({ file }) => file.endsWith('/runtime-settings.ts'));
+    expect(/'@outboxify\/runtime\/metrics\/(.+)'/.exec(content)?.[1] ?? null).toBe(expected);
   });
 });

@@ -2,9 +2,14 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
+import { defaultCodeStyle } from '../../../src/outbox-code/node/code-style.js';
+import { renderSettings } from '../../../src/outbox-code/node/settings.js';
+import { defaultTables } from '../../../src/sql/tables.js';
+import { service } from '../../outbox-code/render.js';
 import { temporaryProject } from '../../project.js';
 
-const main = `import { Logger } from '@nestjs/common';
+const main = `import './runtime-settings';
+import { Logger } from '@nestjs/common';
 import pino from 'pino';
 import winston from 'winston';
 import { log, setLogger } from '@outboxify/runtime/logger';
@@ -26,6 +31,7 @@ it("the loggers of pino, winston and Nest fit the runtime's, in types and at run
   const cwd = temporaryProject({
     'package.json': '{}',
     'source/main.ts': main,
+    'source/runtime-settings.ts': renderSettings(service, defaultTables, defaultCodeStyle),
   });
   symlinkSync(path.resolve('node_modules'), path.join(cwd, 'node_modules'), 'junction');
   const run = (command: string): string =>
