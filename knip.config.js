@@ -9,7 +9,7 @@ export default {
     'codemods/*/index.ts!',
     'templates/**/*.ts!',
     'packages/preload/index.cjs!',
-    'packages/runtime/build/{index.ts,lend.ts,prepack.ts,main.mjs,stubs.mjs}!',
+    'packages/runtime/build/{early.ts,external.ts,index.ts,lend.ts,prepack.ts,main.mjs,stubs.mjs}!',
     ...modules.map((name) => `packages/runtime/src/${sources[name]}.ts!`),
   ],
   project: ['{src,codemods}/**/*.ts!', 'packages/{preload,runtime/src,runtime/build}/**/*.{ts,mjs,cjs}!'],
