@@ -63,14 +63,18 @@ it('leaves routes.ts out, which only a relay process needs', async () => {
   expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
 });
 
-it('gives every service the tarball that one of them has', async () => {
+it('keeps the source that a service has for the package, and gives another service a package of its own', async () => {
+  const own = manifest('a', { '@outboxify/runtime': 'file:../vendor/runtime.tgz' });
   const root = temporaryProject({
     'package.json': '{ "workspaces": ["a", "apps/*"] }',
-    'a/package.json': manifest('a', { '@outboxify/runtime': 'file:../vendor/runtime.tgz' }),
+    'a/package.json': own,
+    'a/main.js': '',
     'apps/b/package.json': manifest('b', {}),
     'apps/b/main.js': '',
   });
   await runOk(root, init);
-  await runOk(root, ['migration', 'outbox', '--service', 'b', '--tool', 'sql', '--write']);
-  expect(readFileSync(path.join(root, 'apps/b/package.json'), 'utf8')).toContain('"file:../../vendor/runtime.tgz"');
+  for (const name of ['a', 'b'])
+    await runOk(root, ['migration', 'outbox', '--service', name, '--tool', 'sql', '--write']);
+  expect(readFileSync(path.join(root, 'a/package.json'), 'utf8')).toBe(own);
+  expect(readFileSync(path.join(root, 'apps/b/package.json'), 'utf8')).toContain('"@outboxify/runtime-b": "file:');
 });

@@ -88,10 +88,9 @@ function install(root) {
   for (const name of listPackages(root)) installRuntime(path.join(root, 'services'), name);
 }
 
-it.skipIf(!database.available)('services with processes of their own share one package', async () => {
+it.skipIf(!database.available)('a service with a process of its own can be changed from its folder', async () => {
   const root = monorepo();
   await migrate(root);
-  expect(listPackages(root)).toEqual(['@outboxify/runtime', '@outboxify/runtime']);
   expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
   const inside = await run(path.join(root, 'services/orders'), ['scan']);
   expect(JSON.parse(inside.stdout).findings).toMatchObject([{ stage: 'dual-publish' }]);
@@ -101,8 +100,8 @@ it.skipIf(!database.available)('services with processes of their own share one p
   await expectAtomic(root, ['orders']);
 });
 
-it.skipIf(!database.available)('services in one process each have the package under a name of their own', async () => {
-  const root = monorepo({ 'all.js': names.map((name) => `require('./services/${name}/src/place');`).join('\n') });
+it.skipIf(!database.available)('services can share a process, also where the source does not show it', async () => {
+  const root = monorepo();
   await migrate(root);
   expect(listPackages(root)).toEqual(['@outboxify/runtime-shop-bills', '@outboxify/runtime-shop-orders']);
   expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });

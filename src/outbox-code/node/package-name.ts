@@ -1,16 +1,12 @@
-// One installed package serves one service in a process, since its settings hold for all who import it. So a service
-// that may run beside another gets the same package under a name of its own.
-import path from 'node:path';
+// One installed package serves one service in a process, since its settings hold for all who import it. The source
+// does not always show who loads a service, so each that may run beside another gets the package under a name of its own:
+// one in a subfolder of its repository, and one that may be published.
 import type { ServiceConfig } from '../../core/config.js';
-import { findSpecifiers } from '../../core/import-specifiers.js';
-import { isSource, projectOf } from '../../editing/project.js';
-import { isNxLibrary } from '../../workspace/applications.js';
-import { manifestIn } from '../../workspace/json.js';
-import { findManifests, findManifestsBeside } from '../../workspace/manifests.js';
-import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
+import { manifestIn, toObject } from '../../workspace/json.js';
+import { foldersUp, joinPath } from '../../workspace/paths.js';
 import { mayBePublished } from '../../workspace/published.js';
 import { ANY_PACKAGE_NAME, packageName } from '../../workspace/runtime-package.js';
-import { isBeside, type Workspace } from '../../workspace/workspace.js';
+import { type Workspace } from '../../workspace/workspace.js';
 import { readCodeFile } from '../common/language.js';
 
 type Placed = Pick<ServiceConfig, 'root' | 'outbox'>;
@@ -20,8 +16,11 @@ export function findPackageName(workspace: Workspace, service: Placed): string {
   const imported = ANY_PACKAGE_NAME.exec(readCodeFile(workspace, service, 'runtime-settings') ?? '')?.[0];
   if (imported !== undefined) return imported;
   const { root } = service;
-  if (!mayBePublished(workspace, findHome(workspace, root)) && !isLoadedByOthers(workspace, root)) return packageName;
-  const { name = locateInRepository(workspace, root) } = manifestIn(workspace, root);
+  const folder = joinPath(workspace.surroundings?.project ?? '.', root);
+  if (folder === '.' && !mayBePublished(workspace, findHome(workspace, root))) return packageName;
+  const { name = folder, dependencies } = manifestIn(workspace, root);
+  // The team has given it a source of its own.
+  if (packageName in toObject(dependencies)) return packageName;
   return [
     packageName,
     ...(String(name)
@@ -33,28 +32,4 @@ export function findPackageName(workspace: Workspace, service: Placed): string {
 /** Returns the folder of the package.json that a service belongs to. */
 export function findHome(workspace: Workspace, root: string): string {
   return foldersUp(root).find((folder) => workspace.read(joinPath(folder, 'package.json')) !== null) ?? '.';
-}
-
-/** The answer is the same in a workspace's root and in the folder of a member. */
-function isLoadedByOthers(workspace: Workspace, root: string): boolean {
-  const folder = locateInRepository(workspace, root);
-  if (folder === '.') return false;
-  // An application may begin to import a library later.
-  if (isNxLibrary(workspace, root) || workspace.read(joinPath(root, 'tsconfig.lib.json')) !== null) return true;
-  const manifests = [...findManifests(workspace), ...findManifestsBeside(workspace)];
-  const name = manifests.find((each) => each.root === root)?.name ?? '';
-  if (manifests.some(({ dependencies }) => dependencies.has(name))) return true;
-  const project = projectOf(workspace);
-  const isInside = (file: string | null): boolean => file !== null && !isBeside(file) && isInFolder(file, root);
-  const importsService = (file: string): boolean =>
-    findSpecifiers(workspace.read(file) ?? '').some((specifier) => isInside(project.resolve(specifier, file)));
-  const word = path.posix.basename(folder);
-  const beside = (workspace.surroundings?.files() ?? []).filter(
-    (file) => isSource(file) && workspace.read(file)?.includes(word),
-  );
-  return [...project.filesMentioning(word), ...beside].some((file) => !isInside(file) && importsService(file));
-}
-
-function locateInRepository({ surroundings }: Workspace, root: string): string {
-  return joinPath(surroundings?.project ?? '.', root);
 }

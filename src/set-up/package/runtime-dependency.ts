@@ -6,7 +6,6 @@ import { findHome, findPackageName } from '../../outbox-code/node/package-name.j
 import { chain, withChanges } from '../../workspace/changes.js';
 import { editJson, manifestIn, parseLooseJson, toObject } from '../../workspace/json.js';
 import { readBytes } from '../../workspace/folder.js';
-import { findManifests } from '../../workspace/manifests.js';
 import { findInstallFolder } from '../../workspace/package-manager.js';
 import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
 import { mayBePublished } from '../../workspace/published.js';
@@ -37,18 +36,14 @@ export interface Dependency extends Packing {
   readonly advice?: string;
 }
 
-/** The dependency is what a package.json of the project has for it, or else a tarball of this release. */
+/** The dependency is what the service's package.json has for it, or else a tarball of this release. */
 export function planDependency(workspace: Workspace, service: ServiceConfig): Dependency {
   const name = findPackageName(workspace, service);
   const home = findHome(workspace, service.root);
   const isPackedHere = path.posix.basename(findOwnTarball(workspace, home, name) ?? '') === tarballName(name);
-  const [declared] = [home, ...findManifests(workspace).map((each) => each.root)]
-    .filter((folder) => folder === home || findOwnTarball(workspace, folder, name) === null)
-    .flatMap((folder) => readDeclared(workspace, folder, name) ?? []);
-  if (declared !== undefined && !isPackedHere) {
-    const changes = addDependency(workspace, home, name, rebase(declared, '.', home));
-    return { name, changes, homes: [home], tarball: null, advice: describeImage(declared) };
-  }
+  const declared = readDeclared(workspace, home, name);
+  if (declared !== null && !isPackedHere)
+    return { name, changes: [], homes: [home], tarball: null, advice: describeImage(declared) };
   const isPublished = mayBePublished(workspace, home);
   const folder = isPublished ? home : findTarballFolder(workspace, home, name);
   const tarball = findOwnTarball(workspace, home, name) ?? joinPath(folder, tarballName(name));
