@@ -12,6 +12,7 @@ import { findMonorepo } from './monorepo.js';
 import { isInside, joinPath, toPosix } from './paths.js';
 import { isBeside, type Surroundings, type Workspace } from './workspace.js';
 import { isPackageSource, readPackageSource } from './runtime-package.js';
+import { listRepository } from './repository-files.js';
 
 /** A larger file is generated or data; nobody writes a handler in it. */
 export const maximumFileSize = 2 * 1024 * 1024;
@@ -27,12 +28,14 @@ export function openWorkspace(root: string, config: Pick<Config, 'exclude'>, { i
   const limit = monorepo ?? realRoot;
   const read = textReader({ root: realRoot, limit });
   let listing: Listing | null = null;
+  let inRepository: readonly string[] | null = null;
   const list = (): Listing => (listing ??= listFiles({ root: realRoot, limit, exclude: config.exclude }));
   return {
     root: realRoot,
     files: () => list().files,
     declarations: () => list().declarations,
     links: () => list().links,
+    repositoryFiles: () => (inRepository ??= listRepository(realRoot)),
     read(file) {
       const answer = isPackageSource(file) ? readPackageSource(file) : read(file);
       if (answer === null || typeof answer === 'string') return answer;

@@ -1,5 +1,5 @@
 import { execFile, spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { ToolError, UsageError } from '../core/errors.js';
@@ -19,8 +19,15 @@ export async function git(cwd: string, args: readonly string[]): Promise<string>
 
 /** Runs a short git query synchronously. Returns its trimmed output, or an empty string if it fails. */
 export function queryGit(cwd: string, args: readonly string[]): string {
+  if (!mayBeInRepository(path.resolve(cwd))) return '';
   const { status, stdout } = spawnSync('git', args, { cwd, encoding: 'utf8', maxBuffer: Infinity });
   return status === 0 ? stdout.trim() : '';
+}
+
+/** Saves starting git, which takes long from a large process. */
+function mayBeInRepository(folder: string): boolean {
+  if (process.env['GIT_DIR'] !== undefined || existsSync(path.join(folder, '.git'))) return true;
+  return path.dirname(folder) !== folder && mayBeInRepository(path.dirname(folder));
 }
 
 /** Returns a function that reads a file as the last commit has it, or else the commit at which this branch has left `base`. */

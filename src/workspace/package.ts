@@ -28,9 +28,11 @@ export function readPackageFile(file: string): string {
 
 export const runtimeSources = 'packages/runtime/src';
 
+let ownVersion: string | undefined;
+
 /** Version of outboxify. */
 export function version(): string {
-  return String(toObject(parseLooseJson(readPackageFile('package.json')))['version']);
+  return (ownVersion ??= String(toObject(parseLooseJson(readPackageFile('package.json')))['version']));
 }
 
 /** Packages whose version decides what is read from a file. */

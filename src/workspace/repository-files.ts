@@ -6,15 +6,17 @@ import { isBeside, type Workspace } from './workspace.js';
 
 /** Unlike `files()`, this lists hidden and excluded files, `build/`, and the rest of a repository around the project, as `../x`. */
 export function listRepositoryFiles(workspace: Workspace): readonly string[] {
-  const cwd = workspace.root;
+  const remaining = (workspace.repositoryFiles?.() ?? []).filter((file) => workspace.overlaid?.get(file) !== null);
+  return [...new Set([...workspace.files(), ...remaining])].sort();
+}
+
+/** Lists what git does not ignore, or outside a repository all files but the installed packages. */
+export function listRepository(cwd: string): readonly string[] {
   const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard', '--exclude=node_modules', '--', ':/'];
   const ofGit = queryGit(cwd, args);
-  const listed =
-    ofGit !== ''
-      ? ofGit.split('\0').filter((file) => file !== '')
-      : globSync('**', { cwd, dot: true, followSymbolicLinks: false, ignore: ['**/{node_modules,.git}/**'] });
-  const remaining = listed.filter((file) => workspace.overlaid?.get(file) !== null);
-  return [...new Set([...workspace.files(), ...remaining])].sort();
+  return ofGit !== ''
+    ? ofGit.split('\0').filter((file) => file !== '')
+    : globSync('**', { cwd, dot: true, followSymbolicLinks: false, ignore: ['**/{node_modules,.git}/**'] });
 }
 
 /** Returns an empty string for a file that cannot be read. */

@@ -26,6 +26,8 @@ export interface Workspace {
   read(file: string): string | null;
   /** Symbolic links within the project, and the path that each stands for; files behind them are listed under their own names. */
   links(): ReadonlyMap<string, string>;
+  /** Only a project on disk has it. Use `listRepositoryFiles`, which also knows of an overlay. */
+  repositoryFiles?(): readonly string[];
   /** Null: the project stands alone. */
   readonly surroundings: Surroundings | null;
   /** Files that were asked for and could not be read as text. */
@@ -75,6 +77,7 @@ export function overlay(workspace: Workspace, changes: ReadonlyMap<string, strin
     declarations: () => workspace.declarations(),
     read: (file) => (changes.has(file) ? (changes.get(file) ?? null) : workspace.read(file)),
     links: () => workspace.links(),
+    repositoryFiles: () => workspace.repositoryFiles?.() ?? [],
     surroundings: workspace.surroundings,
     skipped: () => workspace.skipped(),
     overlaid: workspace.overlaid === undefined ? changes : new Map([...workspace.overlaid, ...changes]),

@@ -15,18 +15,17 @@ it('a service without Nest can be bundled with the runtime, as CommonJS and as a
       name: 'orders',
       private: true,
       type: 'module',
-      dependencies: { kysely: '*', pg: '*' },
+      dependencies: { knex: '*', pg: '*' },
     }),
-    'src/main.js': `import { Kysely, PostgresDialect } from 'kysely';
-import pg from 'pg';
+    'src/main.js': `import knex from 'knex';
 
-const db = new Kysely({ dialect: new PostgresDialect({ pool: new pg.Pool({ host: '127.0.0.1', port: 1 }) }) });
-console.log(db.selectFrom('orders').selectAll().compile().sql);
+const db = knex({ client: 'pg' });
+console.log(db('orders').toString());
 `,
   });
   await runOk(cwd, ['migration', 'outbox', '--tool', 'sql', '--form', 'captured', '--write']);
   installRuntime(cwd);
-  const external = ['kysely', 'pg'];
+  const external = ['knex', 'pg'];
   for (const name of external)
     symlinkSync(path.resolve('node_modules', name), path.join(cwd, 'node_modules', name), 'junction');
   for (const [format, outfile] of [

@@ -15,7 +15,7 @@ import {
   type WorkspacePackage,
 } from './package-entries.js';
 import { endingFinder } from './path-endings.js';
-import { ANY_PACKAGE_NAME, findPackageSource, packageSources } from '../../workspace/runtime-package.js';
+import { ANY_PACKAGE_NAME, findPackageSource, isPackageSource } from '../../workspace/runtime-package.js';
 
 /** What has code comes before what only declares. */
 const EXTENSIONS = ['.ts', '.tsx', '.mts', '.cts', '.js', '.jsx', '.mjs', '.cjs', '.d.ts'];
@@ -71,7 +71,8 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
     if (specifier.startsWith('.')) {
       const path = posix.join(directory, specifier);
       // Of the package's inner modules, the analysis needs only the one that defines `transaction`.
-      if (path === `${packageSources}/scope/explicit/transaction.js`) return path.replace(/js$/, 'ts');
+      if (isPackageSource(path))
+        return path.endsWith('/scope/explicit/transaction.js') ? path.replace(/js$/, 'ts') : null;
       return relative.getOrInsertComputed(path, () => findFile(find, path));
     }
     if (LAYER.test(specifier)) return endingWith(specifier.replace(LAYER, '${}/'), directory);
