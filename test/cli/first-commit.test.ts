@@ -120,28 +120,30 @@ test(
       const clone = temporaryProject({});
       git('clone', '--quiet', '.', clone);
       await npm(['ci', ...offline], clone);
-      expect(existsSync(path.join(clone, 'node_modules/@outboxify/runtime/dist/scope.js'))).toBe(true);
+      expect(existsSync(path.join(clone, 'node_modules/@outboxify/runtime-a/dist/scope.js'))).toBe(true);
       expect(git('status', '--short')).toBe('');
     };
 
+    const [ofA, ofB] = ['a', 'b'].map((name) => `apps/${name}/${tarball.replace('runtime', `runtime-${name}`)}`);
     await run('init');
     await run(`${migrate} --service a`);
-    expect(committed()).toEqual(expect.arrayContaining(['outboxify.json', tarball, '.dockerignore']));
-    expect(read('apps/a/Dockerfile')).toContain(`FROM node:20\nCOPY ${tarball} ./\n`);
+    expect(committed()).toEqual(expect.arrayContaining(['outboxify.json', ofA, '.dockerignore']));
+    expect(read('apps/a/Dockerfile')).toMatch(new RegExp(`^COPY ${ofA} [^]*RUN npm ci`, 'm'));
     expect(existsSync(path.join(cwd, 'node_modules'))).toBe(false);
     await run(`${migrate} --service b`);
-    expect(committed().filter((file) => !file.startsWith('apps/b/'))).toEqual(['package-lock.json']);
+    expect(committed()).toEqual(expect.arrayContaining([ofB, 'package-lock.json']));
 
-    const older = 'outboxify-runtime-0.5.0.tgz';
-    for (const file of git('grep', '-lI', tarball).split('\n'))
-      writeFileSync(path.join(cwd, file), read(file).replaceAll(tarball, older));
-    git('mv', tarball, older);
+    const older = 'apps/a/outboxify-runtime-a-0.5.0.tgz';
+    const [name, oldName] = [ofA, older].map((file) => path.basename(file));
+    for (const file of git('grep', '-lI', name).split('\n'))
+      writeFileSync(path.join(cwd, file), read(file).replaceAll(name, oldName));
+    git('mv', ofA, older);
     git('commit', '--all', '--message=As an earlier release left it');
     // It is ignored now, and saves packing again.
-    cpSync(path.join(cwd, older), path.join(cwd, tarball));
+    cpSync(path.join(cwd, older), path.join(cwd, ofA));
     await run('update --commit');
-    expect(git('ls-files', '*.tgz')).toBe(tarball);
-    expect(read('apps/a/Dockerfile') + read('package-lock.json')).not.toContain(older);
+    expect(git('ls-files', '*.tgz')).toBe(`${ofA}\n${ofB}`);
+    expect(read('apps/a/Dockerfile') + read('package-lock.json')).not.toContain(oldName);
     await expectInstall();
   },
 );
@@ -194,7 +196,7 @@ test('the commit takes along what init has written, and stops at any other edit'
   expect(git('status', '--short')).toBe('');
 });
 
-test('the applications of a Nest monorepo in a subfolder share the package, and its library has it under a name of its own', async () => {
+test('the applications and libraries of a Nest monorepo in a subfolder each get a package', async () => {
   const projects = Object.fromEntries(
     ['apps/api', 'apps/jobs', 'libs/common'].map((root) => [
       path.basename(root),
@@ -218,26 +220,26 @@ test('the applications of a Nest monorepo in a subfolder share the package, and 
   for (const name of ['back', 'jobs', 'common']) await run(`migration outbox --tool sql --service ${name} --write`);
   const readImport = ({ root }) => /from '(.*)'/.exec(read(`back/${root}/src/outbox/runtime-settings.ts`))?.[1];
   expect(Object.values(projects).map(readImport)).toEqual([
-    '@outboxify/runtime',
-    '@outboxify/runtime',
+    '@outboxify/runtime-back',
+    '@outboxify/runtime-jobs',
     expect.stringMatching(/^@outboxify\/runtime-.*common$/),
   ]);
 });
 
-test('a member of a workspace uses the tarball of a package around it', async () => {
+test('a member of a workspace has its tarball in the build context of a package around it', async () => {
   const { git, run, read } = open(
     temporaryProject({
       'package.json': JSON.stringify({ workspaces: ['back', 'back/jobs'] }),
       ...service('back', 'back'),
       ...service('jobs', 'back/jobs'),
       'back/Dockerfile': dockerfile,
-      [`back/${tarball}`]: unusedTarball[tarball],
     }),
   );
   await run('init');
   for (const name of ['back', 'jobs']) await run(`${migrate} --service ${name}`);
-  expect(git('ls-files', '*.tgz')).toBe(`back/${tarball}`);
-  expect(JSON.parse(read('back/jobs/package.json')).dependencies['@outboxify/runtime']).toBe(`file:../${tarball}`);
+  const own = tarball.replace('runtime', 'runtime-jobs');
+  expect(git('ls-files', 'back/jobs/*.tgz')).toBe(`back/jobs/${own}`);
+  expect(JSON.parse(read('back/jobs/package.json')).dependencies['@outboxify/runtime-jobs']).toBe(`file:${own}`);
 });
 
 const deploy = { 'deploy.sh': 'cp -r src package.json release/\n' };

@@ -41,7 +41,7 @@ test('sets up the one service that is chosen, with the package, and then offers 
   expect(readFileSync(path.join(cwd, 'apps/loans/src/outbox/index.ts'), 'utf8')).toContain('@outboxify/runtime');
   expect(existsSync(path.join(cwd, 'apps/fines/src/outbox'))).toBe(false);
   expect(stdout).toMatch(
-    /With 'apps\/loans\/webpack.config.js', the build writes a package.json into its output\. If you install dependencies from that one, first copy 'outboxify-runtime-[\d.]+tgz' into the same folder/,
+    /With 'apps\/loans\/webpack.config.js', the build writes a package.json into its output\. If you install dependencies from that one, first copy 'outboxify-runtime-[a-z-]*loans-[\d.]+tgz' into the same folder/,
   );
   expect(labels.at(-1)?.[0]).toMatch(/^Rewrite to dual-publish/);
   expect(labels.at(-1)).toContain('Set up another service');

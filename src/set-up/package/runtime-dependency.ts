@@ -6,13 +6,11 @@ import { findHome, findPackageName } from '../../outbox-code/node/package-name.j
 import { chain, withChanges } from '../../workspace/changes.js';
 import { editJson, manifestIn, parseLooseJson, toObject } from '../../workspace/json.js';
 import { readBytes } from '../../workspace/folder.js';
-import { findInstallFolder } from '../../workspace/package-manager.js';
-import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
+import { joinPath } from '../../workspace/paths.js';
 import { mayBePublished } from '../../workspace/published.js';
 import { tarballName } from '../../workspace/runtime-package.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { listImages } from './build-context.js';
 import { planBundling } from './bundling.js';
 import { admitTarball, findUnmended } from './tarball.js';
 
@@ -45,8 +43,8 @@ export function planDependency(workspace: Workspace, service: ServiceConfig): De
   if (declared !== null && !isPackedHere)
     return { name, changes: [], homes: [home], tarball: null, advice: describeImage(declared) };
   const isPublished = mayBePublished(workspace, home);
-  const folder = isPublished ? home : findTarballFolder(workspace, home, name);
-  const tarball = findOwnTarball(workspace, home, name) ?? joinPath(folder, tarballName(name));
+  // Beside the package.json, it is in the context of every image that can copy that.
+  const tarball = findOwnTarball(workspace, home, name) ?? joinPath(home, tarballName(name));
   const added = [
     ...addDependency(workspace, home, name, rebase(`file:${tarball}`, '.', home)),
     ...(tarball.startsWith('../') ? [] : admitTarball(workspace, tarball, home)),
@@ -54,16 +52,6 @@ export function planDependency(workspace: Workspace, service: ServiceConfig): De
   const changes = chain(added, isPublished ? planBundling(withChanges(workspace, added), home, name) : []);
   const unmended = findUnmended(workspace, tarball, home, changes);
   return { name, changes, homes: [home], tarball, unmended };
-}
-
-/** The members of a workspace share one tarball if their images can reach it: that of a package around them, or in the root. */
-function findTarballFolder(workspace: Workspace, home: string, name: string): string {
-  const root = findInstallFolder(workspace.root, home);
-  if (root === home || root.startsWith('..')) return home;
-  if (listImages(workspace, home).some(({ context }) => context === home)) return home;
-  const hasTarball = (folder: string): boolean =>
-    findOwnTarball(workspace, folder, name) === joinPath(folder, tarballName(name));
-  return foldersUp(home).find((folder) => isInFolder(folder, root) && hasTarball(folder)) ?? root;
 }
 
 /** Whether a service gets the package from somewhere that outboxify cannot update, such as the team's own registry. */

@@ -218,7 +218,10 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     expect(valueOf(ofOrders, '--base')).toBe('outboxify/set-up-billing');
     const [, generated = ''] = /Generated, not yours to maintain: (.*)\./.exec(valueOf(ofOrders, '--body')) ?? [];
     const changed = git('diff', '--name-only', 'HEAD~2', 'HEAD~').split('\n');
-    expect(changed.filter((file) => generated.includes(`\`${file}\``))).toEqual(['orders/src/outbox/.generated.json']);
+    expect(changed.filter((file) => generated.includes(`\`${file}\``))).toEqual([
+      expect.stringMatching(/^orders\/outboxify-runtime-orders-.*tgz$/),
+      'orders/src/outbox/.generated.json',
+    ]);
     expect(valueOf(ofOrders, '--body')).toMatch(/orders\/outboxify-runtime-[^]*migration:run/);
     expect(valueOf(ofCheck, '--body')).toContain('.gitlab-ci.yml');
   }, 180_000);

@@ -28,7 +28,7 @@ it.each(storedProjects.filter(isFlat))('says how to generate $name of $version a
   const before = readTree(project);
   const { exitCode, stdout, stderr } = await run(project, ['update', '--write']);
   expect(exitCode).toBe(2);
-  expect(stdout + stderr).toMatch(/cannot be updated[^]*Move that folder[^]*migration outbox --write/);
+  expect(stdout + stderr).toMatch(/cannot be updated[^]*Delete its files[^]*migration outbox --write/);
   expect(readTree(project)).toEqual(before);
 });
 
