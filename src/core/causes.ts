@@ -1,5 +1,5 @@
 /** Why a message has the protection `conditional` or `gap`, for reports and JSON. */
-import { findCitedPlace, formatCode } from './cited-code.js';
+import { formatCode } from './cited-code.js';
 import type { Place } from './place.js';
 import { canLoseEvent } from './protection.js';
 import type { MessageRecord } from './rewrite-record.js';
@@ -9,7 +9,7 @@ export interface Cause extends Place {
   readonly message: string;
 }
 
-/** A fact that quotes a refusal has no place, and gets that of the code which it cites, or else the line of its publish. */
+/** A fact without a place gets the line of its publish. */
 export function listCauses(messages: readonly MessageRecord[]): readonly Cause[] {
   const causes = messages
     .filter(({ protection }) => canLoseEvent(protection))
@@ -21,7 +21,7 @@ export function listCauses(messages: readonly MessageRecord[]): readonly Cause[]
           file: call.file,
           line: call.line,
         })),
-        ...facts.map(({ text, place = findCitedPlace(text) ?? { file, line } }) => ({
+        ...facts.map(({ text, place = { file, line } }) => ({
           message: text,
           file: place.file,
           line: place.line,

@@ -24,12 +24,6 @@ export function formatCode({ text, file, line, hook }: CitedCode): string {
   return `'${text}' (${file}:${line})${hook === undefined ? '' : ` in ${hook}`}`;
 }
 
-/** Returns the place of the first code that a sentence cites by `formatCode`. */
-export function findCitedPlace(sentence: string): Place | null {
-  const [, file, line] = /' \(([^'\n]+?):(\d+)\)/.exec(sentence) ?? [];
-  return file === undefined ? null : { file, line: Number(line) };
-}
-
 function shorten(text: string): string {
   return text.length > MAX_LENGTH ? `${text.slice(0, MAX_LENGTH - 1)}…` : text;
 }

@@ -16,7 +16,7 @@ import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import type { Code } from '../reading/code/code.js';
 import { Budget, checkHeldSteps, resetComparisons, isTooLarge } from '../reading/code/limits.js';
-import { describe, isUnder, rangeOf, type ExternalStep, type Level, type TraceStep } from '../reading/code/steps.js';
+import { cite, isUnder, rangeOf, type ExternalStep, type Level, type TraceStep } from '../reading/code/steps.js';
 import { ScopeEdits, type ScopeState } from '../writing/edits/scope-edits.js';
 import { checkMovable, isThenCallback } from '../writing/edits/wrap.js';
 import { findWaitingPromise } from '../reading/queries/query-callbacks.js';
@@ -48,6 +48,9 @@ import { withSharedState } from '../sending/outside.js';
 import { findCoverage, type Coverage } from './protection.js';
 import { findUnreadPublisher, type Send } from '../sending/sends.js';
 import { isDeadEnd, listBranchChoices, withoutBranches, withoutWritesIn } from './unheld-branches.js';
+import type { Fact } from '../../../core/rewrite-record.js';
+import { fact } from './facts.js';
+import { formatCode } from '../../../core/cited-code.js';
 
 export interface Draft {
   /** Its verdict and its edits are scratch copies. */
@@ -71,9 +74,9 @@ export interface Draft {
   /** A notification, such as a mail, that moves behind the commit to close a gap (see moves.ts). */
   readonly notice: ExternalStep | null;
   /** Why the scope cannot hold these writes, or null. */
-  readonly obstacle: string | null;
+  readonly obstacle: Fact | null;
   /** Why it may not hold them in every run, apart from its barriers. */
-  readonly doubt: string | null;
+  readonly doubt: Fact | null;
   /** The branches that commit first, and hold no write. Their steps are not in `state`. */
   readonly unheldBranches?: readonly Level[];
 }
@@ -90,9 +93,9 @@ interface TracedRegion extends Pick<
 
 type Plan = Pick<Draft, 'sends' | 'lateCalls' | 'commits' | 'coverage'> & Pick<ScopeState, 'steps'>;
 
-const MISSED_TRANSACTION = 'A run without a query in your transaction sends before its commit, as today.';
+const MISSED_TRANSACTION = fact`A run without a query in your transaction sends before its commit, as today.`;
 
-const KEPT_PHANTOM = "A run in a caller's transaction sends before that commit, as today.";
+const KEPT_PHANTOM = fact`A run in a caller's transaction sends before that commit, as today.`;
 
 export const getBudget = oncePerPair((_code: Code, _fn: FunctionNode) => new Budget());
 const getReadings = oncePerPair((_code: Code, _fn: FunctionNode): TracedRegion[] => []);
@@ -149,14 +152,9 @@ function withUnheldBranches(reading: TracedRegion, findings: HandlerFindings, bl
     const draft = toDraft({ ...reading, state, plans: new Map() }, held);
     if (draft.obstacle !== null || draft.coverage.protection === 'gap') continue;
     if (losesNothing) return { ...draft, unheldBranches: branches };
-    const conditions = listAlternatives(
-      branches.map(({ node }) => describe((node.parent as ts.IfStatement).expression)),
-    );
-    return {
-      ...draft,
-      unheldBranches: branches,
-      doubt: `Depending on ${conditions}, the write has to commit by itself. ${blocked.obstacle}`,
-    };
+    const conditions = branches.map(({ node }) => cite((node.parent as ts.IfStatement).expression));
+    const text = `Depending on ${listAlternatives(conditions.map(formatCode))}, the write has to commit by itself. ${blocked.obstacle.text}`;
+    return { ...draft, unheldBranches: branches, doubt: { text, place: conditions[0] } };
   }
   return blocked;
 }

@@ -3,15 +3,17 @@
  * and one that follows the release would let the next callback miss the write.
  */
 import { listLimitersAround, runsInCallback } from '../writing/capture/shared-limiters.js';
-import { describe, isUnder, type Level, type TraceStep } from '../reading/code/steps.js';
+import { isUnder, type Level, type TraceStep } from '../reading/code/steps.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { precedes } from '../rules/order.js';
+import type { Fact } from '../../../core/rewrite-record.js';
+import { fact } from './facts.js';
 
 /** Returns why a limiter keeps a scope from holding its writes, or null. */
-export function findLimiterObstacle(state: PlanState): string | null {
+export function findLimiterObstacle(state: PlanState): Fact | null {
   const { code, steps } = state;
   for (const step of steps) {
     if (step.kind === 'await' || step.kind === 'throw') continue;
@@ -20,7 +22,7 @@ export function findLimiterObstacle(state: PlanState): string | null {
       .flatMap((call) => listLimitersAround(code, call))
       .find((each) => isHeldInto(state, each, step) || isHeldPast(state, each, step));
     if (limiter !== undefined)
-      return `Other requests share the limiter ${describe(limiter.node)}, and must not wait for this commit.`;
+      return fact`Other requests share the limiter ${limiter.node}, and must not wait for this commit.`;
   }
   return null;
 }

@@ -10,7 +10,7 @@ import { findVariable } from '../../../editing/scope.js';
 import { Verdict } from '../../engine/verdict.js';
 import { findChain, isInvocation } from '../reading/code/chains.js';
 import { oncePerView } from '../reading/code/code.js';
-import { describe, isQuery, type Level, type QueryStep, type TraceStep } from '../reading/code/steps.js';
+import { isQuery, type Level, type QueryStep, type TraceStep } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
 import { checkCollections } from '../rules/mongodb-rules.js';
 import { checkCommit, checkSharedConnection } from '../rules/own-transactions.js';
@@ -34,10 +34,12 @@ import { endsBefore, mayPrecede, runsWith } from '../rules/order.js';
 import { findCoverage } from './protection.js';
 import type { Part } from './regions.js';
 import { hasUnseenOutput } from '../sending/unseen-output.js';
+import type { Fact } from '../../../core/rewrite-record.js';
+import { fact, toFact, toSpotFact } from './facts.js';
 
 type Plan = Pick<Draft, 'state' | 'sends' | 'commits' | 'coverage' | 'unclear' | 'traced'>;
 
-/** Returns the first obstacle and the first doubt, as sentences. `moved` has what cannot move into a callback. */
+/** Returns the first obstacle and the first doubt. `moved` has what cannot move into a callback. */
 export function findObstacles(plan: Plan, moved: Verdict): Pick<Draft, 'obstacle' | 'doubt'> {
   const { state } = plan;
   const verdict = new Verdict({});
@@ -47,16 +49,16 @@ export function findObstacles(plan: Plan, moved: Verdict): Pick<Draft, 'obstacle
   }));
   checkSharedConnection({ ...state, findings, verdict });
   if (state.code.context.service.database === 'mongodb') checkCollections({ ...state, verdict });
-  const doubt = verdict.firstCause() ?? findDoubt(plan);
+  const doubt = toFact(verdict.firstCause()) ?? findDoubt(plan);
   const spots = plan.coverage.messages.map(({ weakSpot }) => weakSpot);
-  const forcedCommit = spots.every((each) => each?.isCertain === true) ? spots[0]?.cause : undefined;
+  const forcedCommit = spots.every((each) => each?.isCertain === true) ? spots[0] && toSpotFact(spots[0]) : undefined;
   const boundaries = new Verdict({});
   checkCommit({ ...state, steps: withoutOptionalTransactions(state), verdict: boundaries });
   checkForeignScopes({ ...state, verdict: boundaries });
   // A question about the move is no obstacle: the owner is asked once the scope is chosen.
   const unmovable = moved.reasons.length > 0 ? moved.firstCause() : undefined;
   const obstacle =
-    unmovable ?? boundaries.firstCause() ?? forcedCommit ?? findObstacle(plan) ?? (doubt && findRefusal(state));
+    toFact(unmovable ?? boundaries.firstCause()) ?? forcedCommit ?? findObstacle(plan) ?? (doubt && findRefusal(state));
   return { obstacle, doubt };
 }
 
@@ -68,13 +70,13 @@ function withoutOptionalTransactions({ steps, region }: PlanState): readonly Tra
 }
 
 /** A doubtful hold must not cost the handler its offer: a scope that begins later may pass the rules for the database. */
-function findRefusal(state: PlanState): string | null {
+function findRefusal(state: PlanState): Fact | null {
   const verdict = new Verdict(state.code.context.answers);
   checkDatabase({ ...state, verdict }, { isDefault: true });
-  return verdict.reasons.length > 0 ? (verdict.firstCause() ?? null) : null;
+  return verdict.reasons.length > 0 ? toFact(verdict.firstCause()) : null;
 }
 
-function findObstacle({ state, sends, commits: { stuck, writes }, coverage, traced, unclear }: Plan): string | null {
+function findObstacle({ state, sends, commits: { stuck, writes }, coverage, traced, unclear }: Plan): Fact | null {
   const { steps } = state;
   // The code's own transaction is as open as it was.
   if (state.region.isInTransaction === true) return null;
@@ -83,29 +85,31 @@ function findObstacle({ state, sends, commits: { stuck, writes }, coverage, trac
     flowOf(write, true).detached.some(({ node }) => useOf(node).kind === 'discarded');
   const [first] = announced;
   if (first !== undefined && listAnnounced(steps, writes).length === 0 && announced.every(isDropped))
-    return `Nothing waits for ${describe(first.node)}.`;
+    return fact`Nothing waits for ${first.node}.`;
   const elsewhere = state.findings.flatMap((each) => each.writes).find(isInOtherStore);
   if (elsewhere !== undefined && !coverage.hasLastWrites)
-    return `'${elsewhere.operation}' (${elsewhere.file}:${elsewhere.line}) goes to another store than the outbox's.`;
-  const unsupported = traced.reasons.filter(({ code }) => code === 'query-unsupported').map(({ message }) => message);
+    return {
+      text: `'${elsewhere.operation}' (${elsewhere.file}:${elsewhere.line}) goes to another store than the outbox's.`,
+      place: elsewhere,
+    };
   // On MongoDB, the tracer says that of any transaction, which a scope of one write does hold.
   const unheld = (state.code.context.service.database === 'mongodb' ? [] : unclear).find(
     (call) =>
-      unsupported.some((message) => message.includes(describe(call.node))) &&
+      traced.hasRefused('query-unsupported', call.node) &&
       coverage.messages.every(({ send }) => endsBefore(call, send.step) && runsWith(call, send.step)) &&
       !precedesLastWrites(coverage, call),
   );
-  if (unheld !== undefined) return `A scope cannot keep ${describe(unheld.node)} in its transaction.`;
+  if (unheld !== undefined) return fact`A scope cannot keep ${unheld.node} in its transaction.`;
   const limiter = findLimiterObstacle(state);
   if (limiter !== null) return limiter;
   const race = findRace(state);
-  if (race !== undefined) return `A query that ${describe(race)} stops waiting for would still delay the message.`;
+  if (race !== undefined) return fact`A query that ${race} stops waiting for would still delay the message.`;
   const serializable = indexOf(steps).controls.all.findLast(({ node }) => isSerializable(node));
   const followsCommit = coverage.messages.some(({ send }) => !send.isInTransaction);
   if (serializable !== undefined && followsCommit && !precedesLastWrites(coverage, serializable))
-    return `${describe(serializable.node)} is serializable, so its commit may fail.`;
+    return fact`${serializable.node} is serializable, so its commit may fail.`;
   const hook = describeUnseenHook(withPoolLibrary(state), writes);
-  if (hook !== null) return `A query may run ${hook}.`;
+  if (hook !== null) return fact`A query may run ${hook}.`;
   return describeHarm({ state, sends, writes, points: [] }, stuck);
 }
 
@@ -115,25 +119,25 @@ export function isGapByPrecaution({ state, sends, commits, coverage, obstacle }:
   const isAffected =
     obstacle === null
       ? coverage.protection === 'gap'
-      : obstacle === describeHarm({ state, sends, writes, points: [] }, stuck);
+      : obstacle.text === describeHarm({ state, sends, writes, points: [] }, stuck)?.text;
   if (!isAffected || writes.length === 0 || plain.stuck.length > 0) return false;
   return findCoverage(state, sends, plain).messages.some(({ protection }) => protection !== 'gap');
 }
 
 /** Says what would go wrong in a hold, where neither a late call nor a commit helps. Null if nothing would. */
-export function describeHarm(hold: Hold, [stuck]: readonly TraceStep[]): string | null {
-  if (stuck !== undefined) return `No commit fits before ${describe(stuck.node)}, which others can observe.`;
+export function describeHarm(hold: Hold, [stuck]: readonly TraceStep[]): Fact | null {
+  if (stuck !== undefined) return fact`No commit fits before ${stuck.node}, which others can observe.`;
   if (hold.writes.length === 0) return null;
   const handled = findHandledWrite(hold);
   if (handled !== undefined)
-    return `The code that handles an error of ${describe(handled.node)} would not get that of a later commit.`;
+    return fact`The code that handles an error of ${handled.node} would not get that of a later commit.`;
   const flag = findSavedFlag(hold);
-  if (flag !== undefined) return `After a failed commit, ${describe(flag)} would let the code take the write for done.`;
+  if (flag !== undefined) return fact`After a failed commit, ${flag} would let the code take the write for done.`;
   const [shared] = listSharedPromises(hold.state.steps);
-  if (shared !== undefined) return `${describe(shared.keeper)} would let other requests go on before the commit.`;
+  if (shared !== undefined) return fact`${shared.keeper} would let other requests go on before the commit.`;
   const [dropped] = listDroppedWork(hold);
   if (dropped === undefined) return null;
-  return `Nothing awaits ${describe(dropped.work.node)}, which cannot move behind the commit. Its queries would delay the handler.`;
+  return fact`Nothing awaits ${dropped.work.node}, which cannot move behind the commit. Its queries would delay the handler.`;
 }
 
 /**
@@ -165,20 +169,20 @@ function findRace({ code, steps }: PlanState): ts.Node | undefined {
   return roots.flatMap((root) => listRacesIn(code, root))[0];
 }
 
-function findDoubt({ state, commits, coverage, unclear }: Plan): string | null {
+function findDoubt({ state, commits, coverage, unclear }: Plan): Fact | null {
   const call = unclear.find((each) => !precedesLastWrites(coverage, each));
-  if (call !== undefined) return `What ${describe(call.node)} does to the transaction is known only at run time.`;
+  if (call !== undefined) return fact`What ${call.node} does to the transaction is known only at run time.`;
   if (state.region.isInTransaction === true) return null;
   const { steps } = state;
   const [write] = listAnnounced(steps, indexOf(steps).writes.all);
-  if (write === undefined && !coverage.hasLastWrites) return 'The source does not show when the write runs.';
+  if (write === undefined && !coverage.hasLastWrites) return fact`The source does not show when the write runs.`;
   if (write !== undefined && listAnnounced(steps, commits.writes).length === 0)
-    return `The source does not show whether ${describe(write.node)} is awaited.`;
+    return fact`The source does not show whether ${write.node} is awaited.`;
   const hook = describeObservableHook(withPoolLibrary(state), commits.writes);
-  if (hook !== null) return `The write may run ${hook}.`;
+  if (hook !== null) return fact`The write may run ${hook}.`;
   const [exposed] = commits.exposed;
   if (exposed === undefined || coverage.messages.some(({ protection }) => protection === 'conditional')) return null;
-  return `Only the runtime's hooks keep ${describe(exposed.node)} from telling of an uncommitted write.`;
+  return fact`Only the runtime's hooks keep ${exposed.node} from telling of an uncommitted write.`;
 }
 
 function listAnnounced(steps: readonly TraceStep[], writes: readonly TraceStep[]): readonly TraceStep[] {

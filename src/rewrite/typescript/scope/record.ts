@@ -23,6 +23,7 @@ import { listLaterHookWrites } from '../sending/one-write.js';
 import type { Part } from './regions.js';
 import { describeHook } from '../rules/triggered-hooks.js';
 import type { Gap } from './gaps.js';
+import { toSpotFact } from './facts.js';
 
 /** Returns the protection of each finding, by its id. */
 export function listProtections(part: Part): readonly (readonly [string, Protection])[] {
@@ -100,8 +101,8 @@ function findCause(part: Part, covered: readonly MessageCoverage[], protection: 
     const [spot] = covered.flatMap(({ weakSpot }) => weakSpot ?? []);
     const facts = [
       ...toFacts(gaps).slice(0, 1),
-      ...(spot === undefined ? [] : [{ text: spot.cause, place: cite(spot.level.node) }]),
-      ...(draft.doubt === null ? [] : [{ text: draft.doubt }]),
+      ...(spot === undefined ? [] : [toSpotFact(spot)]),
+      ...(draft.doubt === null ? [] : [draft.doubt]),
       ...describeSkippedWrite(part, covered),
     ];
     return { calls: gaps.map(({ node }) => cite(node)), facts };
@@ -112,7 +113,7 @@ function findCause(part: Part, covered: readonly MessageCoverage[], protection: 
     calls: named.filter(({ cause }) => cause === null).map(({ node }) => cite(node)),
     facts: [
       ...toFacts(named),
-      ...(obstacle === null ? [] : [{ text: `The write has to commit by itself. ${obstacle}` }]),
+      ...(obstacle === null ? [] : [{ ...obstacle, text: `The write has to commit by itself. ${obstacle.text}` }]),
     ],
   };
 }
@@ -126,7 +127,7 @@ function describeSkippedWrite({ rejected, obstacle }: Part, covered: readonly Me
   const [write] = covered.flatMap(({ hasLastWrite, lastWrites }) => (hasLastWrite ? [] : lastWrites));
   if (rejected === undefined || write === undefined) return [];
   const fact = `If a run skips ${formatCode(cite(write.node))} and still publishes, its last write is an earlier one, which commits by itself.`;
-  return [{ text: obstacle === null ? fact : `${fact} ${obstacle}`, place: cite(write.node) }];
+  return [{ text: obstacle === null ? fact : `${fact} ${obstacle.text}`, place: cite(write.node) }];
 }
 
 /** Whether a helper with a scope of its own always writes before it publishes, so that no write of the handler is the last. */

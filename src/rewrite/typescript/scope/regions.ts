@@ -25,6 +25,8 @@ import { isInOtherStore } from '../reading/trace/separate-work.js';
 import { draftScope, getBudget, type Draft } from './draft.js';
 import { explainGaps, type Gap } from './gaps.js';
 import type { MessageCoverage } from './protection.js';
+import type { Fact } from '../../../core/rewrite-record.js';
+import { fact, toSpotFact } from './facts.js';
 
 /** A scope of the handler. */
 export interface Part {
@@ -37,7 +39,7 @@ export interface Part {
   readonly protections: ReadonlyMap<PublishStep, Protection>;
   readonly gaps: readonly Gap[];
   /** Why the last write is outside the scope, if it is. */
-  readonly obstacle: string | null;
+  readonly obstacle: Fact | null;
   /** The calls before which no commit fits, if they keep the last write outside. */
   readonly stuck?: readonly Gap[] | undefined;
   /** The draft that would have held the write, if this scope begins later. */
@@ -77,7 +79,7 @@ export function chooseProtectedPart(code: Code, fn: FunctionNode, findings: Hand
  * Builds a part from a draft. The draft knows only the writes inside its region, so `held` lowers its protection if there
  * are others.
  */
-export function toPart(findings: HandlerFindings, draft: Draft, held: Held, obstacle: string | null): Part {
+export function toPart(findings: HandlerFindings, draft: Draft, held: Held, obstacle: Fact | null): Part {
   const protectionOf = ({ protection, hasLastWrite, lastWrites }: MessageCoverage): Protection => {
     if (held === 'none' || (held === 'later-ones' && lastWrites.length === 0 && !hasLastWrite)) return 'gap';
     const mayMissWrite = held === 'later-ones' && !hasLastWrite;
@@ -93,14 +95,14 @@ export function toPart(findings: HandlerFindings, draft: Draft, held: Held, obst
   const protections = new Map(messages.map((each) => [each.send.step, protectionOf(each)]));
   const withoutMessages = held === 'all' ? 'all-writes' : 'gap';
   const protection = weakestOf([...protections.values()]) ?? withoutMessages;
-  const forcedCommit = messages.find(({ weakSpot }) => weakSpot?.isCertain === true)?.weakSpot?.cause ?? null;
+  const forcedCommit = messages.find(({ weakSpot }) => weakSpot?.isCertain === true)?.weakSpot;
   return {
     findings,
     draft,
     protection,
     protections,
     gaps: explainGaps(draft, gaps),
-    obstacle: obstacle ?? forcedCommit,
+    obstacle: obstacle ?? (forcedCommit === undefined ? null : toSpotFact(forcedCommit)),
   };
 }
 
@@ -140,7 +142,7 @@ interface Holding {
   readonly part: Part | null;
   /** The last draft that was tried, and why it failed. */
   readonly blocked: Draft | null;
-  readonly obstacle: string | null;
+  readonly obstacle: Fact | null;
 }
 
 /** Moves the start of the region back, write by write, until each publish follows a write of the region on every path. */
@@ -148,7 +150,7 @@ function holdLastWrites(code: Code, fn: FunctionNode, findings: HandlerFindings)
   const starts = startsOf(code, fn, findings);
   const { isSpent } = getBudget(code, fn);
   let best: Draft | null = null;
-  let obstacle: string | null = null;
+  let obstacle: Fact | null = null;
   let blocked: Draft | null = null;
   // Each publish has a write from here on.
   const latest = Math.min(...findings.flatMap((finding) => startsOf(code, fn, [finding]).slice(0, 1)));
@@ -193,7 +195,7 @@ function holdsAll(code: Code, fn: FunctionNode, finding: Finding, draft: Draft |
 
 interface Attempt {
   readonly draft: Draft | null;
-  readonly obstacle: string | null;
+  readonly obstacle: Fact | null;
 }
 
 /** Drafts a scope that holds the writes from the offset `start` on. */
@@ -204,11 +206,11 @@ function tryFrom(code: Code, fn: FunctionNode, findings: HandlerFindings, start:
   );
   try {
     const draft = draftScope(code, fn, held);
-    if (draft === null) return { draft, obstacle: 'The write and the publish are not statements of one function.' };
+    if (draft === null) return { draft, obstacle: fact`The write and the publish are not statements of one function.` };
     return { draft, obstacle: draft.obstacle };
   } catch (error) {
     if (!isTooLarge(error) || !getBudget(code, fn).isSpent) throw error;
-    return { draft: null, obstacle: 'Too much code runs between the write and the publish to follow it.' };
+    return { draft: null, obstacle: fact`Too much code runs between the write and the publish to follow it.` };
   }
 }
 

@@ -72,7 +72,7 @@ export function planOneWriteScope(
   const hasFact = obstacle !== null || gaps.some(({ isCertain }) => isCertain);
   const named = gaps.filter(({ isCertain }) => isCertain || !hasFact);
   const gapCalls = [...new Set(named.filter((gap) => gap.cause === null).map(({ node }) => describe(node)))];
-  const causeByObstacle = obstacle === null ? null : `The write has to commit by itself. ${obstacle}`;
+  const causeByObstacle = obstacle === null ? null : `The write has to commit by itself. ${obstacle.text}`;
   const cause = named.find((each) => each.cause !== null)?.cause ?? causeByObstacle;
   let question: Decision | null = null;
   // Nothing is asked about `conditional`, or about a commit that a library forces, but the answers that close a gap serve there too.
