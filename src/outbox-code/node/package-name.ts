@@ -6,7 +6,7 @@ import { manifestIn, toObject } from '../../workspace/json.js';
 import { foldersUp, joinPath } from '../../workspace/paths.js';
 import { mayBePublished } from '../../workspace/published.js';
 import { ANY_PACKAGE_NAME, packageName } from '../../workspace/runtime-package.js';
-import { type Workspace } from '../../workspace/workspace.js';
+import type { Workspace } from '../../workspace/workspace.js';
 import { readCodeFile } from '../common/language.js';
 
 type Placed = Pick<ServiceConfig, 'root' | 'outbox'>;

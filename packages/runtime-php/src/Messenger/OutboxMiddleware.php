@@ -123,7 +123,7 @@ final class OutboxMiddleware implements MiddlewareInterface
         );
     }
 
-    /** Queues the send of a message that a scope of one write has stored, where Messenger would have queued the message. */
+    /** Queues the send of a message that a scope of one write has stored, where Messenger would have queued it. */
     private function postpone(\Closure $send): void
     {
         $sender = ClosureMiddleware::create(static function (Envelope $envelope) use ($send): Envelope {

@@ -40,7 +40,7 @@ final class OneWriteScopes
         private ?LoggerInterface $logger = null,
     ) {}
 
-    /** Returns the innermost scope of one write, unless a scope that has a transaction of its own takes the messages. */
+    /** Returns the innermost scope of one write, unless a scope with its own transaction takes the messages. */
     public function current(): ?Scope
     {
         return $this->scopes->isOpen() ? null : $this->scopes->quiet[0] ?? null;

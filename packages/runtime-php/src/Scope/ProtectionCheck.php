@@ -10,7 +10,7 @@ use Outboxify\Bundle\Trace\CallStack;
 use Outboxify\Bundle\Trace\FailurePath;
 use Psr\Log\LoggerInterface;
 
-/** @internal checks what a scope of one write states: that each message is stored before its last write has committed */
+/** @internal checks what a scope of one write states: each message is stored before its last write commits */
 final class ProtectionCheck
 {
     private const KEY = 'early-commits';

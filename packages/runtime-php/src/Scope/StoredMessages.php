@@ -315,7 +315,7 @@ final class StoredMessages
         return $result;
     }
 
-    /** Makes the direct send, with the outcomes that a scope of one write has. Throws what the middleware has thrown. */
+    /** Makes the direct send, with the outcomes of a scope of one write. Throws what the middleware has thrown. */
     private function send(StoredMessage $stored, Envelope $given, bool $isMoved): Envelope
     {
         $envelope = [] === $stored->senders ? $given : $stored->toEnvelope($given->getMessage());

@@ -196,6 +196,7 @@ function refuseUnsupported(verdict: Verdict, node: Invocation, link: Link | unde
       cause: `${describe(node)} is for a transaction of the code's own, and MongoDB cannot nest one.`,
       advice:
         "Put all writes and the publish into that transaction; for an inbox, call 'isFirstDelivery' in it by hand.",
+      subject: node,
     });
   else
     verdict.refuse('query-unsupported', {
