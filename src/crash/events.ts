@@ -51,6 +51,8 @@ export interface Write {
   readonly table: string;
   /** With its placeholders: `$1`, `?` or `:name`. MongoDB has none. */
   readonly sql?: string;
+  /** A backslash in its strings is an escape. */
+  readonly isMysql?: boolean;
   /** A list or, for `:name`, an object. For MongoDB: the documents, or the filters and changes. */
   readonly parameters: unknown;
   /** The first 200 rows that the server has returned, by column. An id that it has generated is `{ id }`. */
@@ -65,6 +67,8 @@ interface Step extends Stamp {
   /** Innermost first. */
   readonly stack: readonly Frame[];
   readonly isFatal?: boolean;
+  /** NODE_ENV or APP_ENV is `test`, where our runtime recovers nothing. */
+  readonly isTest?: boolean;
 }
 
 /** The server has confirmed the commit of these writes, and the service does not know yet. */
@@ -78,7 +82,7 @@ export interface Message {
   readonly destination: string;
   /** The job's name, the routing key or the message's class, or ''. */
   readonly name: string;
-  /** Parsed, if it is JSON. */
+  /** A value, or its text. */
   readonly body: unknown;
   /** Its key and headers, where an id may stand as well. */
   readonly headers?: unknown;
@@ -110,10 +114,12 @@ export interface Signal extends Stamp {
   readonly type: 'run' | 'connect' | 'consume' | 'listen';
 }
 
-/** The process was about to connect to another machine, and has stopped. */
+/** The process was about to connect to another machine. */
 export interface Refusal extends Stamp {
   readonly type: 'remote';
   readonly host: string;
+  /** Only this connection has failed. After any other, the process has stopped. */
+  readonly isWeb?: boolean;
 }
 
 export type CrashEvent = Commit | Publish | UnitEvent | Signal | Refusal;
