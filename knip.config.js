@@ -8,7 +8,7 @@ export default {
     'src/{index,cli/main,cli/scan/plan-worker,frontends/parse-worker,workspace/eslint-process}.ts!',
     'codemods/*/index.ts!',
     'templates/**/*.ts!',
-    'packages/preload/index.cjs!',
+    'packages/preload/{index,crash/index}.cjs!',
     'packages/runtime/build/{early.ts,external.ts,index.ts,lend.ts,prepack.ts,main.mjs,stubs.mjs}!',
     ...modules.map((name) => `packages/runtime/src/${sources[name]}.ts!`),
   ],

@@ -63,8 +63,8 @@ const reserved: readonly { readonly module: RegExp; readonly places: RegExp; rea
   { module: /^(?:node:)?fs(?:\/promises)?$/, places: /^src\/workspace\//, why: 'only workspace touches the disk' },
   {
     module: /^(?:node:)?child_process$/,
-    places: /^src\/workspace\/(?:git|forge|biome|eslint|php-lint|run-command)\.ts$/,
-    why: 'only git, gh, glab, Biome, ESLint, php -l and the command given to prove are started as processes',
+    places: /^src\/workspace\/(?:git|forge|biome|eslint|php-lint|run-command|process-group)\.ts$/,
+    why: 'only git, gh, glab, Biome, ESLint, php -l and the commands given to prove and crash are started as processes',
   },
   { module: /^commander$/, places: /^src\/cli\/(?:program|help|errors)\.ts$/, why: 'commander stays in program' },
   { module: /^(?:inquirer|@inquirer\/.*)$/, places: /^src\/wizard\/ask\.ts$/, why: 'only the wizard asks' },

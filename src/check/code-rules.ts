@@ -33,9 +33,9 @@ export const protectionUntrue: CodeRule = {
   title: 'A scope or an outbox event states more protection than its code has',
   severity: 'error',
   problem:
-    'An edit has put a further write or an outside call before the publish, or has taken the last write out of the scope or off the joined pool. The scope commits without the event there, so a crash can lose more than its option `protection` says. For an outbox event: the write does not use the handle that `store` gets, or the publisher waits before its send.',
+    'An edit has put a further write or an outside call before the publish, or has taken the last write out of the scope or off the joined pool. The scope commits without the event there, so a crash can lose more than its option `protection` says. For an outbox event: the write does not use the handle that `store` gets, or the publisher waits before its send. Or `crash` has lost an event of this code.',
   solution:
-    'Move the call after the publish, or put the writes in one transaction inside the scope. Or state the lower protection, or accept it with `outboxify check --update-baseline`.',
+    'Move the call after the publish, or put the writes in one transaction inside the scope. Or state the lower protection, or accept it with `outboxify check --update-baseline`. The result of a kill holds until the code changes, or `crash` passes.',
 };
 
 export const callInHold: CodeRule = {

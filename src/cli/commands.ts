@@ -3,6 +3,7 @@ import { withGitFlags } from './git/flags.js';
 import type {
   CheckOptions,
   CiOptions,
+  CrashOptions,
   ExplainOptions,
   InboxOptions,
   InitOptions,
@@ -27,6 +28,7 @@ export interface Commands {
   migration(options: MigrationOptions): Promise<ExitCode>;
   rewrite(options: RewriteOptions): Promise<ExitCode>;
   prove(options: ProveOptions): Promise<ExitCode>;
+  crash(options: CrashOptions): Promise<ExitCode>;
   inbox(options: InboxOptions): Promise<ExitCode>;
   relay(options: RelayOptions): Promise<ExitCode>;
   update(options: UpdateOptions): Promise<ExitCode>;
@@ -49,6 +51,7 @@ export const commands: Commands = {
   migration: async (options) => (await import('./migration/index.js')).runMigration(withGitFlags(options)),
   rewrite: async (options) => (await import('./rewrite/index.js')).runRewrite(options),
   prove: async (options) => (await import('./prove/index.js')).runProve(options),
+  crash: async (options) => (await import('./crash/index.js')).runCrash(options),
   inbox: async (options) => (await import('./inbox/index.js')).runInbox(options),
   relay: async (options) =>
     (await import('./relay/index.js')).runRelay(

@@ -13,7 +13,8 @@ The first day (a change prints its patch, until you add --write, --commit, --bra
   init                          2. set up: detect ORM, bus, database and migrations; write outboxify.json
   migration outbox              and add the table, in your own migration tool, and its code
   rewrite <handler> --to dual-publish   3. have a handler store its event and still publish it; --all previews all
-  prove [handlers] -- <command> 4. check: run your tests without and with the outbox, and compare
+  crash --start <command> -- <script>   4. check: kill the service behind each commit, and see whether its events arrive
+  prove [handlers] -- <command> or run your tests without and with the outbox, and compare
   check                         and fail, in CI, on a new dual write, a regression, or a faulty table or index
 
 Any time
@@ -104,6 +105,16 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
       'rewrite OrderService.place --to outbox-only --commit',
       'rewrite OrderService.place --undo --write',
       'rewrite --all --max 5 --pr',
+    ],
+  },
+  crash: {
+    usage: 'crash --start <command> [flags] -- <script>',
+    about:
+      'Starts your service and runs a script that uses it. Then it kills the service behind each commit that a message announces,\nstarts it again, and reports whether the message arrives. It needs no set-up, and works with any outbox or none. Use test servers.',
+    examples: [
+      "crash --start 'node dist/main.js' -- node requests.js",
+      "crash --start 'node dist/app.js' --start 'node dist/worker.js' --reset ./reset-db.sh -- node requests.js",
+      "crash --start 'php -S 127.0.0.1:8000 -t public' --start 'bin/console messenger:consume async' -- ./requests.sh",
     ],
   },
   prove: {

@@ -45,6 +45,19 @@ export interface ProveOptions extends CommonOptions {
   readonly reset?: string;
 }
 
+export interface CrashOptions extends CommonOptions {
+  /** The script: a program and its arguments, or one line for the shell. */
+  readonly command: readonly string[];
+  /** A line for the shell for each process of the service. */
+  readonly start?: readonly string[];
+  /** A line for the shell that restores the data while the service is stopped. */
+  readonly reset?: string;
+  /** In seconds. */
+  readonly wait?: number;
+  readonly allowHost?: readonly string[];
+  readonly thorough?: boolean;
+}
+
 export interface ExplainOptions extends CommonOptions {
   /** Id of a finding, name of a handler, or id of a rule or reason. */
   readonly subject: string;

@@ -118,6 +118,17 @@ function addReading(program: Command, commands: Commands, run: Run): void {
       const command = program.args.includes('--') ? program.args.slice(program.args.indexOf('--') + 1) : [];
       return run(commands.prove)({ ...options, handlers: words.slice(0, words.length - command.length), command });
     });
+  common(program.command('crash').argument('[script...]', "after '--', the command that uses the service"), dataFormats)
+    .option('--start <command>', 'shell command that runs a process of the service; repeatable', appendValue)
+    .option('--reset <command>', 'shell command that restores the data, while the service is stopped')
+    .option(
+      '--wait <seconds>',
+      'how long a message may take (default: 60 if something has stored it, else 15)',
+      toCount,
+    )
+    .option('--allow-host <host>', 'a host on another machine that may be used; repeatable', appendValue)
+    .option('--thorough', 'also kill behind the earlier commits that hold an id of a message')
+    .action((command: readonly string[], options) => run(commands.crash)({ ...options, command }));
 }
 
 /** A flag for a copy of the runtime. Scripts may still pass it, and its command says what became of it. */

@@ -1,4 +1,4 @@
-/** What `prove` concludes about a rewritten handler. */
+/** What `prove` or `crash` concludes about a handler. */
 export type ProofVerdict = 'proved' | 'differs' | 'loses' | 'not-proved';
 
 /** What a handler did with its scope on. */
@@ -19,4 +19,6 @@ export interface HandlerProof {
   /** The result in one line, without the handler's name or the number of calls. */
   readonly summary: string;
   readonly observed: Observed;
+  /** Set for a result of `crash`, whose `calls` are messages. `disproves`: its loss contradicts the stated protection. */
+  readonly kill?: { readonly disproves: boolean } | undefined;
 }

@@ -29,6 +29,7 @@ import { code, text } from './markdown.js';
 import { describeMeasured, lowerToMeasured, measureProtection } from './measured.js';
 import { canRelayInside, storedSubscribers } from './next.js';
 import { proofSentence } from './proof-text.js';
+import { findShownProof, isDisproved } from './proofs.js';
 import { gateReason } from './reasons.js';
 import { isAtRest, isProtected, SECOND_HALF } from './recovery.js';
 import { checkRepeated, repeatGate } from './repeat-gate.js';
@@ -247,7 +248,7 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
   ];
   const first = handler.stage === 'legacy' ? verdictOf(handler, rewriteOf) : null;
   const questions = handler.stage === 'legacy' && first === null ? questionsOf(handler, rewriteOf) : [];
-  const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
+  const proof = findShownProof(facts, handler);
   const outboxOnly = rewriteLines(handler, 'outbox-only', {
     verdict: handler.stage === 'dual-publish' ? verdictOf(handler, rewriteOf) : null,
     gates: gatesFor('outbox-only', handler, facts),
@@ -266,7 +267,9 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
       gates: gatesFor('dual-publish', handler, facts),
     }),
     ...secondHalf,
-    ...(isAtRest(handler, facts) ? ['', 'Recovery sends its unconfirmed events, so outbox-only is optional.'] : []),
+    ...(isAtRest(handler, facts) && !isDisproved(proof)
+      ? ['', 'Recovery sends its unconfirmed events, so outbox-only is optional.']
+      : []),
     ...protectionLines(handler, { facts, rewriteOf }, first === null).flatMap((each) => ['', each]),
     ...(needsTask
       ? ['', `To protect it by hand: ${command(`explain ${shellWord(handler.subject)} --format markdown`)}`]
@@ -276,7 +279,7 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
   return { key, lines: around(outboxOnly), folded: around([]) };
 }
 
-/** A measurement outranks what the scope states. */
+/** A kill or a measurement outranks what the scope states. */
 function protectionLines(
   handler: HandlerState,
   { facts, rewriteOf }: Pick<ChecklistInput, 'facts' | 'rewriteOf'>,
@@ -284,6 +287,7 @@ function protectionLines(
 ): readonly string[] {
   const stated = findProtection(handler, rewriteOf);
   if (stated === undefined) return [];
+  if (isDisproved(facts.proofs?.get(handler))) return [`Protection: a kill has disproved the stated ${code(stated)}.`];
   const measured = measureProtection(facts).byHandler.get(handler);
   if (measured !== undefined) {
     const verdict = lowerToMeasured(stated, measured) === stated ? 'Its scope states' : 'That contradicts the stated';

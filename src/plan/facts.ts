@@ -93,7 +93,7 @@ export interface ProjectFacts {
   /** How the inbox table names each subscriber. */
   readonly consumers: ReadonlyMap<Subscriber, string>;
   readonly evidence: readonly EvidenceRecord[];
-  /** The results of `prove`. No gate reads them. */
+  /** The results of `prove` and `crash`. No gate reads them. */
   readonly proofs?: ReadonlyMap<HandlerState, ProofState>;
   /** What databases said just now, by service. */
   readonly figures: ReadonlyMap<string, Figures>;

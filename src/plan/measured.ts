@@ -5,6 +5,7 @@ import { weakestOf } from '../core/protection.js';
 import type { CommitCount } from '../ops/commit-notes.js';
 import { listCommitCounts, type ProjectFacts } from './facts.js';
 import type { HandlerState } from './handlers.js';
+import { isDisproved } from './proofs.js';
 
 export interface Measured {
   /** The rows that have a note. */
@@ -49,6 +50,7 @@ export function lowerToMeasured(
 }
 
 export function findActualProtection(handler: HandlerState, facts: ProjectFacts): Protection | undefined {
+  if (isDisproved(facts.proofs?.get(handler))) return 'gap';
   return lowerToMeasured(handler.protection, measureProtection(facts).byHandler.get(handler));
 }
 

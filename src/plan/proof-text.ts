@@ -9,9 +9,11 @@ export function proveCommand(subject: string): string {
 
 export function proofSentence(proof: ProofState, quote: Quote): string {
   const { verdict, observed, command, recordedAt, summary } = proof;
-  const word = { proved: 'proved', differs: 'DIFFERS', loses: 'LOSES EVENTS', 'not-proved': 'not proved' }[verdict];
+  const loses = proof.kill === undefined ? 'LOSES EVENTS' : 'FAILS IN A CRASH';
+  const word = { proved: 'proved', differs: 'DIFFERS', loses, 'not-proved': 'not proved' }[verdict];
   const day = /^[\d-]{10}/.exec(recordedAt)?.[0] ?? 'an unknown day';
-  const run = `${callsText(observed.calls)}${command === null ? '' : ` by ${quote(command)}`} on ${day}`;
+  const [what, link] = proof.kill === undefined ? [callsText(observed.calls), 'by'] : ['a crash test', 'with'];
+  const run = `${what}${command === null ? '' : ` ${link} ${quote(command)}`} on ${day}`;
   if (proof.isOutdated) return `outdated, because the code has changed since the last run (${word}, ${run})`;
   return `${word} (${run}): ${quote(summary.replace(/^(?:differs|loses|not proved): /i, ''))}`;
 }

@@ -21,7 +21,12 @@ export interface StubbedScope {
 /** Writes the plan into the folder of a pass. Returns the variables that load the preload. */
 export function preparePreload(folder: string, plan: PreloadPlan): Readonly<Record<string, string>> {
   writeScratch(path.join(folder, 'wrappers.json'), JSON.stringify(plan));
-  const file = JSON.stringify(path.join(packageRoot(), 'packages/preload/index.cjs'));
+  return requirePreload('index.cjs');
+}
+
+/** Returns the variable that makes each Node process load a file of the package. */
+export function requirePreload(name: string): Readonly<Record<string, string>> {
+  const file = JSON.stringify(path.join(packageRoot(), 'packages/preload', name));
   return { NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} --require ${file}`.trim() };
 }
 

@@ -1,4 +1,4 @@
-// Each result of `prove` is a file that is created or deleted, but never edited. Branches therefore do not conflict, as they
+// Each result of `prove` or `crash` is a file that is created or deleted, but never edited. Branches therefore do not conflict, as they
 // would in the evidence file, and a result that is not committed never stops `git switch`.
 import { createHash } from 'node:crypto';
 import type { HandlerProof, Observed } from '../core/proof.js';
@@ -44,7 +44,7 @@ export function proofPrefix({ name, file, index, stage }: ProofRecord): string {
   return `${proofFolder}/${name.replace(/[^\w.-]+/g, '_').slice(0, 80)}-${key}.${stage}.`;
 }
 
-/** Returns the results, newest first. No command depends on them, so an unreadable one is left out. */
+/** Returns the results, newest first. An unreadable one is left out, and `status` names it. */
 export function readProofs(workspace: Workspace): readonly StoredProof[] {
   return listProofs(workspace)
     .flatMap((path) => readProof(workspace, path) ?? [])
@@ -65,7 +65,7 @@ function readProof(workspace: Workspace, path: string): StoredProof | null {
 }
 
 function isRecord(value: unknown): value is ProofRecord {
-  const { schemaVersion, verdict, index, command, observed, ...rest } = toObject(value);
+  const { schemaVersion, verdict, index, command, observed, kill, ...rest } = toObject(value);
   const texts = ['name', 'file', 'summary', 'stage', 'recordedAt', 'checksum', 'runtime'];
   return (
     schemaVersion === 1 &&
@@ -73,6 +73,7 @@ function isRecord(value: unknown): value is ProofRecord {
     typeof index === 'number' &&
     (command === null || typeof command === 'string') &&
     texts.every((key) => typeof rest[key] === 'string') &&
+    (kill === undefined || typeof toObject(kill)['disproves'] === 'boolean') &&
     isObserved(observed)
   );
 }

@@ -85,7 +85,7 @@ async function stopGroup(pid: number | undefined): Promise<void> {
 }
 
 /** Returns false if the group has no process. */
-function signalGroup(pid: number, signal: NodeJS.Signals | 0): boolean {
+export function signalGroup(pid: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(-pid, signal);
   } catch {

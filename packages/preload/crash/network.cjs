@@ -7,8 +7,9 @@ const { die, maskIds, readPlan, report } = require('./report.cjs');
 const { beginUnit, bindToUnit, endUnit, runAs } = require('./units.cjs');
 
 function watchServers() {
-  patch(net.Server.prototype, 'emit', (proceed, event, request, response) => {
-    if (event === 'listening') report({ type: 'listen' });
+  patch(net.Server.prototype, 'emit', function (proceed, event, request, response) {
+    // A Unix socket is often that of a loader, such as tsx, and tells nothing of the service.
+    if (event === 'listening' && typeof this.address() === 'object') report({ type: 'listen' });
     if (event !== 'request' || typeof Object(request).url !== 'string') return proceed();
     const work = beginUnit('request', `${request.method} ${maskIds(request.url.split('?')[0])}`);
     response.once('close', () => endUnit(work));

@@ -86,7 +86,9 @@ function maskIds(name) {
   const isWord = (part) => /^(?:[a-z_-]{1,40}|(?:_?[A-Z]?[a-z]{2,})+|[A-Z_-]+|v\d|[a-z]+\d)$/.test(part);
   return String(name || '')
     .replace(/[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|[^/:]*(?:@|%40)[^/:]*/gi, '*')
-    .replace(/[^/.:]+/g, (part) => (isWord(part) ? part : part.replace(/[^_-]+/g, (each) => (isWord(each) ? each : '*'))));
+    .replace(/[^/.:]+/g, (part) =>
+      isWord(part) ? part : part.replace(/[^_-]+/g, (each) => (isWord(each) ? each : '*')),
+    );
 }
 
 module.exports = { die, folder, launch, maskIds, now, readPlan, report, reportCommit, reportPublish, snapshot };

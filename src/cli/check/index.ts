@@ -15,6 +15,7 @@ import { deliveryProblems } from '../../plan/delivery-problems.js';
 import { eventFaultProblems, eventSetUpProblems } from '../../plan/event-problems.js';
 import type { ProjectFacts } from '../../plan/facts.js';
 import { joinProblems } from '../../plan/join-problems.js';
+import { killProblems } from '../../plan/kill-problems.js';
 import { filesNotRead, notReadProblems } from '../../plan/not-read.js';
 import {
   compareWithBaseline,
@@ -137,6 +138,7 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
       problems: [
         ...compareWithBaseline(handlers, parseBaseline(baseline), filesNotRead(result)),
         ...newFaults([...faults, ...ofScopes, ...missing], parseAcceptedFaults(baseline)),
+        ...killProblems(facts),
         ...deliveryProblems(facts),
         ...(await findDestinationProblems(input)),
         ...eventSetUpProblems(context.workspace, result, facts),

@@ -23,7 +23,8 @@ export const ruleDetails: Readonly<Record<string, readonly string[]>> = {
     "For a new header name, regenerate the files and run 'outbox-connector.captured.sql'; on MySQL and MariaDB, only its new statement. Then update the connector, and deploy the handler last. A header that the source does not show is left out.",
   ],
   'not-proved': [
-    "In Node, `prove` also runs a publishing function that a test stubs, if that only builds its message, logs and publishes. Otherwise let it run, and stub only its send. Mocked modules and providers need stack traces that name the source file. A function that creates its own client needs a CommonJS file that Node loads unchanged. Hand-made fakes outside Nest's testing module, and Sinon's anonymous stubs, are not recognised.",
+    "In Node, `prove` also runs a publishing function that a test stubs, if that only builds its message, logs and publishes. Otherwise let it run, and stub only its send. Mocked modules and providers need stack traces that name the source file. A function that creates its own client needs a CommonJS file that Node loads unchanged. Hand-made fakes outside a module's factory and Nest's testing module, and Sinon's anonymous stubs, are not recognised.",
+    "A module that a factory in `vi.mock` or `jest.mock` replaces is not loaded. Its function runs alone, unless it needs a value that the module computes or assigns, a getter, or a package that the test has not loaded. Then mock the broker's library instead. A stub must not wait for a timer or for I/O.",
     'A handler whose write is stubbed cannot be proved. Neither can one that calls `store` without an `outboxEvent`, or a scope without a joined pool.',
     'In PHP, `sync://` and `InMemoryOutbox` store no row. Under DAMADoctrineTestBundle 7 or a transaction from `setUp`, a message that waits for a commit is sent only when the request or command ends.',
   ],

@@ -2,6 +2,7 @@ import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { invocation, shellWord } from '../../core/invocation.js';
 import { runtimeOutdated } from '../../check/code-rules.js';
+import { projectOf } from '../../editing/project.js';
 import { withoutOwnStatements } from '../../prove/compare.js';
 import { findErrorLines } from '../../prove/error-lines.js';
 import { runPasses, type Pass, type PassKind, type Trial } from '../../prove/passes.js';
@@ -49,7 +50,7 @@ export async function runProve(options: ProveOptions): Promise<ExitCode> {
   const isNamed = options.handlers.length > 0;
   const locate = createLocator(cwd);
   const subjectOf = createMatcher(workspace, all, locate);
-  const folder = createScratchFolder();
+  const folder = createScratchFolder('prove');
   const isOwnCode = (file: string): boolean => !isInRuntime(file);
   const passes = await runAnnounced(context, {
     command,
@@ -58,7 +59,7 @@ export async function runProve(options: ProveOptions): Promise<ExitCode> {
     folder,
     functions: {
       handlers: all.map(({ name }) => name.replace(/^.*\./, '')),
-      wrappers: findWrappers(project.analysis, all, { root: cwd, isOwnCode }),
+      wrappers: findWrappers(project.analysis, all, { project: projectOf(workspace), root: cwd, isOwnCode }),
     },
     select: (records) =>
       records

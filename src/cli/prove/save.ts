@@ -1,6 +1,6 @@
 import type { HandlerProof } from '../../core/proof.js';
 import type { HandlerState } from '../../plan/handlers.js';
-import { indexAmongNamesakes } from '../../plan/proofs.js';
+import { findProofs, indexAmongNamesakes } from '../../plan/proofs.js';
 import { readProvedCode } from '../../plan/proved-code.js';
 import { printable } from '../../report/text.js';
 import { readModifiedTime } from '../../workspace/folder.js';
@@ -9,7 +9,7 @@ import { diskSink } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import { readProject } from '../facts.js';
 
-/** Stores the result of each handler that the command reached, in place of its last one. */
+/** Stores the result of each handler that the command reached, in place of its last one of that kind. */
 export async function saveProofs(
   context: CommandContext,
   handlers: readonly HandlerState[],
@@ -25,14 +25,14 @@ export async function saveProofs(
   const project = { workspace, analysis, services: facts.services.map(({ config }) => config) };
   const records: ProofRecord[] = [];
   for (const proof of reached) {
-    const { name, file, verdict, summary, observed } = proof;
+    const { name, file, verdict, summary, observed, kill } = proof;
     const handler = facts.handlers.find((each) => isResultOf(proof, each));
     const code = handler === undefined ? null : readProvedCode(project, handler);
     if (handler === undefined || code === null || code.files.some((each) => wasEdited(context, each))) {
       out.note(printable(`The result of '${name}' is not saved: its code was edited during the run.`));
       continue;
     }
-    const known = facts.proofs?.get(handler);
+    const known = findProofs(project, facts.handlers, (each) => isSameKind(each, proof)).get(handler);
     if (known?.isOutdated === false && !replaces(proof, known)) continue;
     records.push({
       name,
@@ -42,20 +42,26 @@ export async function saveProofs(
       verdict,
       summary,
       observed,
+      kill,
       command: withoutArguments(command),
       recordedAt: new Date().toISOString(),
       checksum: code.checksum,
       runtime: code.runtime,
     });
   }
-  const prefixes = new Set(records.map(proofPrefix));
-  const replaced = readProofs(workspace).filter((each) => prefixes.has(proofPrefix(each)));
+  const replaced = readProofs(workspace).filter((each) =>
+    records.some((record) => proofPrefix(record) === proofPrefix(each) && isSameKind(record, each)),
+  );
   diskSink(cwd).apply([
     ...records.map(addProof),
     ...replaced.map(({ path: file }) => ({ file, before: workspace.read(file), after: null })),
   ]);
   if (records.length > 0)
     out.note(`Saved in ${proofFolder}. 'outboxify rewrite <handler> --commit' or '--pr' adds it to the rewrite.`);
+}
+
+function isSameKind(one: Pick<HandlerProof, 'kill'>, other: Pick<HandlerProof, 'kill'>): boolean {
+  return (one.kill === undefined) === (other.kill === undefined);
 }
 
 /** An inconclusive run never hides a fault, and a run on mocks never hides a proof. */

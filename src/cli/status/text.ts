@@ -26,7 +26,7 @@ import {
 import { describeMissingId } from '../../plan/missing-ids.js';
 import { noStep, nextLine, nextSteps, describeRest, unmetAfterRecording, type Progress } from '../../plan/next.js';
 import { proofSentence } from '../../plan/proof-text.js';
-import type { ProofState } from '../../plan/proofs.js';
+import { findShownProof, isDisproved, type ProofState } from '../../plan/proofs.js';
 import { findRecoveryProblem, isAtRest, isProtected, isSecondHalfOptional } from '../../plan/recovery.js';
 import { toJsonSubscriber } from '../../report/json.js';
 import { partialCommitSentence } from '../../report/partial-commits.js';
@@ -273,8 +273,9 @@ function handlerLines(facts: ProjectFacts, style: TextStyle): readonly string[] 
       findRecoveryProblem(facts, handler.service) === null
         ? style.dim(`  protected by recovery${describeException(findActualProtection(handler, facts))}`)
         : '';
-    const gate = isAtRest(handler, facts) ? protection : waiting;
-    const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
+    const proof = findShownProof(facts, handler);
+    const usual = isAtRest(handler, facts) ? protection : waiting;
+    const gate = isDisproved(proof) ? style.red('  not protected, as a kill has shown') : usual;
     const below = proof === undefined ? '' : `\n${' '.repeat(18)}proof: ${proofSentence(proof, printable)}`;
     return `  ${pad(stageLabel(handler.stage), 13)} ${pad(printable(handler.label), width)}  ${printable(listMessages(handler))}${gate}${below}`;
   });
@@ -387,7 +388,7 @@ export function toJsonStatus(progress: Progress): object {
       ...(findActualProtection(handler, facts) === handler.protection ? {} : { contradicted: true }),
       ...(isProtected(handler, facts) ? { recovered: true } : {}),
       ...(handler.partialCommits.length === 0 ? {} : { partialCommits: handler.partialCommits }),
-      proof: handler.stage === 'legacy' ? undefined : toJsonProof(facts.proofs?.get(handler)),
+      proof: toJsonProof(findShownProof(facts, handler)),
       gates: nextGates(handler, facts).map(({ id, reasons }) => ({ id, met: reasons.length === 0, reasons })),
     })),
     next: nextSteps(progress).map(({ id, title, targets }) => ({
@@ -401,8 +402,8 @@ export function toJsonStatus(progress: Progress): object {
 
 function toJsonProof(proof: ProofState | undefined): object | undefined {
   if (proof === undefined) return undefined;
-  const { verdict, isOutdated, summary, observed, command, recordedAt } = proof;
-  return { verdict, outdated: isOutdated, summary, observed, command, recordedAt };
+  const { verdict, isOutdated, summary, observed, command, recordedAt, kill } = proof;
+  return { verdict, outdated: isOutdated, summary, observed, command, recordedAt, kill };
 }
 
 function listContradictions(handlers: readonly HandlerState[], facts: ProjectFacts): readonly string[] {

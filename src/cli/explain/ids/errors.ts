@@ -28,7 +28,8 @@ export const errors: Readonly<Record<string, string>> = {
   'batch-too-large': "The value of '--batch' is above the limit that the message names.",
   'branch-in-flight':
     "An unmerged branch already has this change. Merge or delete it, or give another name with '--branch <name>'.",
-  'cannot-start': 'The given command could not be started. Check its name, and quote it if it needs a shell.',
+  'cannot-start':
+    "The given command could not be started. Check its name, and quote it if it needs a shell. For 'crash', a command of '--start' has to become ready and keep running.",
   'changed-since':
     'The code has changed since the rewrite, so the undo cannot be applied. Revert the rewrite with git or by hand.',
   'config-invalid':
@@ -74,7 +75,8 @@ export const errors: Readonly<Record<string, string>> = {
   'invalid-argument': "A flag or argument has a value that it does not take. '--help' lists the values.",
   'manifest-not-json': "package.json is not valid JSON, so the project's stack cannot be detected.",
   'missing-argument': "A required argument is missing. '--help' lists the arguments.",
-  'no-command': "'prove' needs the command that runs your tests, after '--'.",
+  'no-command':
+    "'prove' needs the command that runs your tests, after '--'. 'crash' needs a script there, and '--start'.",
   'no-database-url': "The command needs a database, and found no address. Give one with '--db <url>'.",
   'no-probe': "'--probe' does not apply to SQLite, which has only one writer.",
   'no-such-directory': "The project's directory does not exist or cannot be read. Check '--cwd'.",
@@ -101,8 +103,12 @@ export const errors: Readonly<Record<string, string>> = {
   'reason-missing': "'--force' needs a reason, and was followed by a flag.",
   'relay-has-published':
     'The relay has already published rows from before that time, so a cut-over there would give up rows that only it delivers.',
+  'remote-host':
+    "'crash' has stopped before a connection to another machine. Point the service at test servers here, or name the host with '--allow-host'.",
   'reset-failed':
-    "For 'prove', the command of '--reset' failed. In the relay's log, a publisher could not reset its connection to a broker that is down.",
+    "For 'prove' and 'crash', the command of '--reset' failed. In the relay's log, a publisher could not reset its connection to a broker that is down.",
+  'script-failed':
+    "The script of 'crash' failed although nothing was killed. Make it pass against the running service first.",
   'service-needed': "The project has several services. Name one with '--service'.",
   'service-root-missing':
     "The root of a service in outboxify.json has no files. Correct it, or run 'outboxify init --force'.",

@@ -1,0 +1,69 @@
+// Links what a run has shown to the handlers of the scan, where that is certain.
+import path from 'node:path';
+import type { Place } from '../core/place.js';
+import type { Locate } from '../workspace/source-maps.js';
+import type { Commit, Frame } from './events.js';
+import type { Sent } from './pairs.js';
+import { readMessage } from './values.js';
+
+/** A handler of the scan. */
+export interface Known extends Place {
+  readonly name: string;
+  readonly lastLine: number;
+  /** Its queues, topics, routing keys or message classes, and the names of its jobs, as far as the source tells. */
+  readonly destinations: readonly string[];
+  readonly jobs: readonly string[];
+  readonly tables: readonly string[];
+}
+
+export interface Link<T> {
+  /** The handler that the result is about. */
+  readonly handler: T | null;
+  /** Whether it has made the commit. It may instead have been called after that. */
+  readonly hasWritten: boolean;
+  /** It and the others that have run for this message. */
+  readonly reached: readonly T[];
+}
+
+export function createLinker<T extends Known>(
+  all: readonly T[],
+  locate: Locate,
+): (sent?: Sent, commit?: Commit) => Link<T> {
+  const findInFrame = ({ site, caller }: Frame): readonly T[] => {
+    const { file, line } = locate(site);
+    const around = all.filter((each) => each.file === file && each.line <= line && line <= each.lastLine);
+    if (around.length > 0 || all.some((each) => each.file === file)) return around.toSorted((a, b) => b.line - a.line);
+    // Compiled code without a source map keeps the names of its file and function.
+    const named = all.filter((each) => toStem(each.file) === toStem(file) && toMethod(each.name) === toMethod(caller));
+    return named.length === 1 ? named : [];
+  };
+  return (sent, commit) => {
+    const [publishing = [], writing = []] = [sent?.publish, commit].map((step) => step?.stack.flatMap(findInFrame));
+    const parts = sent === undefined ? [] : readMessage(sent.message).label.split('/');
+    const sends = ({ destinations, jobs }: T): boolean =>
+      destinations.some((each) => parts.includes(toMethod(each, '\\'))) &&
+      (jobs.length === 0 || parts.length === 1 || jobs.some((job) => parts.includes(job)));
+    const writes = ({ tables }: T): boolean =>
+      commit?.writes.some(({ table }) => tables.some((each) => toEntity(each) === toEntity(table))) === true;
+    const byNames = all.filter((each) => sends(each) && writes(each));
+    const handler =
+      publishing.find((each) => writing.includes(each)) ??
+      publishing[0] ??
+      writing.find((each) => sent === undefined || each.destinations.length === 0 || sends(each)) ??
+      (byNames.length === 1 ? byNames[0] : undefined) ??
+      null;
+    const reached = [...new Set([...publishing, ...(handler === null ? [] : [handler])])];
+    return { handler, hasWritten: handler !== null && writing.includes(handler), reached };
+  };
+}
+
+const toStem = (file: string): string => path.posix.parse(file).name;
+const toMethod = (name: string, separator = '.'): string =>
+  name
+    .replace(/ \[as .*/, '')
+    .split(separator)
+    .at(-1) ?? '';
+const toEntity = (name: string): string =>
+  toMethod(name, '\\')
+    .toLowerCase()
+    .replace(/_|(?:ies|y|es|e|s)$/g, '');

@@ -1,0 +1,143 @@
+// Reads from the events after a kill what has become of a message.
+import type { Commit, CrashEvent, Message, Publish, UnitEvent } from './events.js';
+import type { KillPoint, Sent } from './pairs.js';
+import type { LearnedPair } from './record.js';
+import { isOwnId } from './ties.js';
+import { isLongId, readCommit, readMessage } from './values.js';
+
+/** One question to a kill. */
+export interface Probe {
+  readonly pair: LearnedPair;
+  readonly point: KillPoint;
+}
+
+export interface Kill {
+  /** The step behind which the process has died. */
+  readonly step: Commit | Publish;
+  /** The index of the first event of its run. */
+  readonly from: number;
+  readonly restartedAt: number;
+  /** When the script began its next run. */
+  nextRunAt: number;
+}
+
+export interface Aftermath {
+  /** False if the killed step lacks the ids that the recorded one had. */
+  readonly hasIds: boolean;
+  /** When the first publish came, counted from the restart. For a kill behind a publish, that one is left out. */
+  readonly arrivedAfterMs: number | null;
+  /** How often subscribers get the message, from the kill on. */
+  readonly copies: number;
+  /** A later run of the script may have caused the publish. */
+  readonly isDoubtful: boolean;
+  /** Null unless a job was killed. */
+  readonly retry: { readonly hasEnded: boolean; readonly hasPublished: boolean } | null;
+  /** Whether the write that the message announces has committed. */
+  readonly hasCommitted: boolean;
+}
+
+/** For each id, its path in the message and the values that it may have. */
+type Ids = readonly { readonly path: string; readonly values: ReadonlySet<string> }[];
+
+export function readAftermath({ pair, point }: Probe, kill: Kill, all: readonly CrashEvent[]): Aftermath {
+  const { step, restartedAt, nextRunAt } = kill;
+  const events = all.slice(kill.from);
+  const { label } = readMessage(pair.message);
+  const sent = events
+    .filter((event) => event.type === 'publish')
+    .flatMap((publish) => publish.messages.map((message) => ({ publish, message })))
+    .filter(({ message }) => readMessage(message).label === label);
+  const killed = sent.find(({ publish }) => publish === step);
+  const ids = readIds(point, step, killed?.message);
+  const retries = findRetries(step, events);
+  const isRetry = ({ publish }: Sent): boolean => retries.some(({ unit }) => unit.id === publish.unit?.id);
+  // A relay in another process can be quicker than the answer to the commit.
+  const since = step.type === 'commit' ? (step.writes.at(-1)?.at ?? step.at) : step.at;
+  const isAfter = ({ publish }: Sent): boolean =>
+    publish.startedAt >= (publish.launch === step.launch ? step.at : since);
+  const earlier = new Set(sent.filter((each) => !isAfter(each) && each !== killed).flatMap(listOwnIds));
+  const found = sent
+    .filter((each) => each !== killed && isAfter(each) && hasIds(each.message, ids))
+    .filter((each) => !listOwnIds(each).some((id) => earlier.has(id)));
+  const isCertain = (each: Sent): boolean =>
+    each.publish.startedAt < nextRunAt || isRetry(each) || (pair.hasNewIds && isIdle(each.publish, events));
+  // With fixed ids, each later run publishes the same message.
+  const counted = found.filter((each) => pair.hasNewIds || isCertain(each));
+  const [first] = counted;
+  const ended = new Set(events.flatMap((event) => (event.type === 'end' ? event.unit.id : [])));
+  const retry = { hasEnded: retries.some(({ unit }) => ended.has(unit.id)), hasPublished: sent.some(isRetry) };
+  return {
+    hasIds: ids.length > 0 && ids.every(({ values }) => values.size > 0),
+    arrivedAfterMs: first === undefined ? null : Math.max(0, first.publish.at - restartedAt),
+    copies: countCopies([...(killed === undefined ? [] : [killed]), ...counted], events),
+    isDoubtful: found[0] !== undefined && !isCertain(found[0]),
+    retry: step.unit?.kind === 'job' ? retry : null,
+    hasCommitted: events.some((event) => event.type === 'commit' && isAnnounced(event, pair, ids)),
+  };
+}
+
+function readIds({ ties }: KillPoint, step: Commit | Publish, message: Message | undefined): Ids {
+  const leaves = new Map(message && readMessage(message).leaves.map(({ path, value }) => [path, value]));
+  return ties.map(({ leaf: { path }, slots }) => {
+    const values =
+      step.type === 'commit' ? slots.map((slot) => readCommit(step).byPath.get(slot.path)) : [leaves.get(path)];
+    return { path, values: new Set(values.filter((value) => value !== undefined)) };
+  });
+}
+
+/** A relay may wrap the message in another way, so a long id counts wherever it stands. */
+function hasIds(message: Message, ids: Ids): boolean {
+  const { leaves } = readMessage(message);
+  return ids.every(({ path, values }) =>
+    leaves.some((leaf) => values.has(leaf.value) && (leaf.path === path || isLongId(leaf.value))),
+  );
+}
+
+/** These tell a second copy of an earlier message about the same row from the message itself. */
+function listOwnIds({ message }: Sent): readonly string[] {
+  const { leaves, body } = readMessage(message);
+  const own = leaves.filter(isOwnId).map(({ value }) => value);
+  return own.length === 0
+    ? []
+    : [
+        [...new Set(own)].sort().join() +
+          body
+            .map(({ value }) => value)
+            .sort()
+            .join(),
+      ];
+}
+
+/** Whether a process has had no request or job that could have woken it. */
+function isIdle({ launch, startedAt }: Publish, events: readonly CrashEvent[]): boolean {
+  const own = events.filter((event) => event.launch === launch && event.at < startedAt);
+  return !own.some(({ type }) => type === 'begin');
+}
+
+function findRetries({ unit, at }: Commit | Publish, events: readonly CrashEvent[]): readonly UnitEvent[] {
+  const beginnings = events.filter((event) => event.type === 'begin') as readonly UnitEvent[];
+  const dead = beginnings.find((each) => each.unit.id === unit?.id);
+  if (dead?.unit.kind !== 'job') return [];
+  const isSameJob = ({ jobId, isAgain }: UnitEvent): boolean =>
+    dead.jobId === undefined ? isAgain === true : jobId === dead.jobId;
+  return beginnings.filter((each) => each.at > at && each.unit.label === dead.unit.label && isSameJob(each));
+}
+
+/** A queue drops a job whose id it has, unless it has removed that job since. Then the job starts twice. */
+function countCopies(sent: readonly Sent[], events: readonly CrashEvent[]): number {
+  const jobIds = new Set(sent.flatMap(({ message }) => message.jobId ?? []));
+  const label = `job ${sent[0] === undefined ? '' : readMessage(sent[0].message).label}`;
+  const starts = events.filter(
+    (event) => event.type === 'begin' && event.unit.label === label && !event.isAgain && jobIds.has(event.jobId ?? ''),
+  );
+  return sent.filter(({ message }) => message.jobId === undefined).length + Math.max(jobIds.size, starts.length);
+}
+
+function isAnnounced(commit: Commit, { anchor }: LearnedPair, ids: Ids): boolean {
+  const { byPath } = readCommit(commit);
+  const shared = anchor.ties.flatMap(({ leaf, slots }) =>
+    ids.filter(({ path }) => path === leaf.path).map(({ values }) => ({ values, slots })),
+  );
+  const holds = shared.every(({ values, slots }) => slots.some(({ path }) => values.has(byPath.get(path) ?? '')));
+  return commit.key === anchor.step.key && holds;
+}
