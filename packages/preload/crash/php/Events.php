@@ -33,13 +33,14 @@ final class Events
     {
         $unit = Units::findCurrent();
         $kill = Units::$isAgain ? null : self::readPlan()['kill'] ?? null;
+        $isTest = 'test' === ($_SERVER['APP_ENV'] ?? getenv('APP_ENV'));
         $isFatal = false;
         foreach ($steps as $index => $step) {
             $step['key'] = ($unit['label'] ?? '') . ": $step[key]";
             if (!$isFatal && $step['key'] === ($kill['key'] ?? null)) {
                 $isFatal = $step['isFatal'] = self::count($kill['counter']) === $kill['nth'];
             }
-            $steps[$index] = $step + array_filter(['unit' => $unit]);
+            $steps[$index] = $step + array_filter(['unit' => $unit, 'isTest' => $isTest]);
         }
         self::write(...$steps);
         if ($isFatal) {
@@ -65,7 +66,7 @@ final class Events
         $frames = [];
         foreach ($trace as $index => $call) {
             $caller = ($trace[$index + 1] ?? []) + ['class' => '', 'function' => ''];
-            $isLibrary = preg_match('~/(?:vendor|var/cache)/~', $call['file'] ?? '/vendor/');
+            $isLibrary = preg_match('~/(?:vendor|var/cache|outboxify-bundle)/~', $call['file'] ?? '/vendor/');
             if (!$isLibrary && !preg_match(self::LIBRARY_CLASS, $caller['class'])) {
                 $name = ltrim(Values::shorten($caller['class']) . ".$caller[function]", '.');
                 $frames[] = ['site' => "$call[file]:$call[line]", 'caller' => str_contains($name, '{') ? '' : $name];

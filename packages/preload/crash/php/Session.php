@@ -88,6 +88,7 @@ final class Session
                 'verb' => 'REPLACE' === $verb ? 'INSERT' : $verb,
                 'table' => preg_replace('/^.*\.|["`]/', '', $table),
                 'sql' => $sql,
+                'isMysql' => !$this->isPostgresql,
                 'parameters' => Values::toPlain($parameters),
                 'rows' => $id ? [['id' => (int) $id]] : Values::toPlain($rows),
             ];
