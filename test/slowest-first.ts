@@ -10,6 +10,7 @@ const SLOWEST = [
   'services/cli/wizard',
   'services/prove/prove',
   'services/prove/stubs',
+  'services/prove/factories',
   'services/outbox-code/compiles',
   'services/oracle/php',
   'services/oracle/surrounded',

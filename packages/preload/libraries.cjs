@@ -1,18 +1,19 @@
 // Finds the stubs of Sinon, Jest and Vitest as they are made.
 'use strict';
 const Module = require('module');
+const { types } = require('util');
 const vm = require('vm');
 const { watchDatabases } = require('./databases.cjs');
 const { watchNest } = require('./nest.cjs');
-const { withStandIns } = require('./plan.cjs');
+const { isCompiledFrom, plan, withStandIns } = require('./plan.cjs');
 const { attach, isMock } = require('./publish.cjs');
-const { observe } = require('./replay.cjs');
+const { captureStack, observe } = require('./replay.cjs');
 
 /** @typedef {import('./replay.cjs').Runner} Runner */
 
 const { defineProperty } = Object;
 
-/** The source files that the present test has run. Loading any other could open a connection that its mock was to prevent. */
+/** The source files that Jest's present test has run. Loading any other could open a connection that its mock was to prevent. */
 const loaded = new Set();
 
 /** Replaces a method. `around` gets what calls the old one, then the arguments. */
@@ -20,7 +21,7 @@ function patch(owner, name, around) {
   const method = owner[name];
   if (typeof method !== 'function') return;
   owner[name] = function (...args) {
-    return around.call(this, () => Reflect.apply(method, this, args), ...args);
+    return around.call(this, (others = args) => Reflect.apply(method, this, others), ...args);
   };
 }
 
@@ -34,6 +35,32 @@ function observeChained(mock, runner) {
       return result === mock ? observed : result;
     });
   return observed;
+}
+
+/** @type {(factory: unknown, runner: Runner) => unknown} Takes the plain functions of a module's factory for stubs. */
+function observeFactory(factory, runner) {
+  if (typeof factory !== 'function') return factory;
+  const stub = { runner, isHandMade: true, madeAt: captureStack() };
+  const names = new Set(['default', ...plan.wrappers.map(({ name }) => name)]);
+  // A factory may pass on the real functions.
+  const isFake = (value) =>
+    typeof value === 'function' &&
+    !isMock(value) &&
+    !/^class\b/.test(Function.prototype.toString.call(value)) &&
+    !plan.wrappers.some((wrapper) => isCompiledFrom(wrapper, value));
+  const observeFakes = (exports) => {
+    const values = Object.values(Object.getOwnPropertyDescriptors(Object(exports))).map(({ value }) => value);
+    for (const owner of [exports, ...values].map(Object).flatMap((each) => [each, Object(each.prototype)]))
+      for (const name of names) {
+        const { value } = Object(Object.getOwnPropertyDescriptor(owner, name));
+        if (isFake(value)) Reflect.defineProperty(owner, name, { value: observe(value, stub) });
+      }
+    return isFake(exports) ? observe(exports, stub) : exports;
+  };
+  return (...args) => {
+    const exports = factory(...args);
+    return types.isPromise(exports) ? exports.then(observeFakes) : observeFakes(exports);
+  };
 }
 
 /**
@@ -77,7 +104,10 @@ function watchJest(names) {
       return observe(mock, { runner: runnerOf(this), name, original, firstBehaviour: mock.getMockImplementation() });
     });
   };
-  const watchRuntime = ({ prototype }) =>
+  const watchRuntime = ({ prototype }) => {
+    patch(prototype, 'setMock', function (proceed, from, name, factory, ...rest) {
+      return proceed([from, name, observeFactory(factory, { global: this._environment.global, loadActual }), ...rest]);
+    });
     patch(prototype, 'requireModule', function (proceed, _from, request) {
       if (runtime !== this) {
         loaded.clear();
@@ -90,6 +120,7 @@ function watchJest(names) {
       watchDatabases(request, exports, this._environment.global);
       return exports;
     });
+  };
   patch(Module, '_load', (proceed, request) => {
     const exports = proceed();
     const found = request === 'jest-mock' ? exports.ModuleMocker : request === 'jest-runtime' ? exports.default : null;
@@ -120,7 +151,9 @@ function watchVitest(names) {
     work(object);
   };
   const findVi = () => Object(globalThis.__vitest_index__).vi;
-  const runner = { global: globalThis, loadActual: (file) => (loaded.has(file) ? findVi().importActual(file) : null) };
+  // `vi.importActual` would take longer than `store` waits for a publisher.
+  const modules = new Map();
+  const runner = { global: globalThis, loadActual: (file) => modules.get(file) || null };
   const watchVi = (vi) => {
     patch(vi, 'fn', (proceed) => observeChained(proceed(), runner));
     patch(vi, 'spyOn', (proceed, object, name, access) => {
@@ -131,7 +164,10 @@ function watchVitest(names) {
       return mock;
     });
   };
-  const watchMocker = (mocker) =>
+  const watchMocker = (mocker) => {
+    patch(mocker, 'queueMock', (proceed, id, importer, factory, ...rest) =>
+      proceed([id, importer, observeFactory(factory, runner), ...rest]),
+    );
     patch(mocker, 'mockObject', (proceed) => {
       const mocked = proceed();
       const values = [mocked, ...Object.values(Object(mocked))].map(Object);
@@ -140,12 +176,24 @@ function watchVitest(names) {
           replace(owner, name, observe(owner[name], { runner }));
       return mocked;
     });
-  patch(vm, 'runInThisContext', (proceed, _code, options) => {
-    loaded.add(Object(options).filename);
+  };
+  patch(vm, 'runInThisContext', (proceed, code, options) => {
     once(findVi(), watchVi);
     once(globalThis.__vitest_mocker__, watchMocker);
-    return proceed();
+    const run = proceed();
+    if (!isViteModule(code)) return run;
+    return (...args) => {
+      modules.set(
+        options.filename,
+        args.find((each) => Object(each)[Symbol.toStringTag] === 'Module'),
+      );
+      return run(...args);
+    };
   });
+}
+
+function isViteModule(code) {
+  return /^'use strict';async \([^)]*__vite_ssr_exports__/.test(code);
 }
 
 function isNestBuilder(request) {

@@ -70,21 +70,31 @@ function adapt(publish) {
   return { ...named, marks: replayed, send: (args, onSent) => dropSend(named, args, onSent) };
 }
 
-/** Returns what takes the place of the client that a wrapper makes, while it runs after its stub. Otherwise null. */
-function standIn() {
-  if (Object(stubCalls.getStore()).isReplay !== true) return null;
-  const client = {};
+function newClient() {
+  const ready = () => Promise.resolve();
+  const client = { waitUntilReady: ready, isReady: ready };
   standIns.add(client);
   return client;
 }
 
-/** The real modules that are being loaded for a replay. The handler itself would not wait for them. */
-const loads = new Set();
+function newLogger() {
+  return new Proxy({}, { get: () => () => {} });
+}
+
+/** Returns what takes the place of the client that a wrapper makes, while it runs after its stub. Otherwise null. */
+function standIn() {
+  return Object(stubCalls.getStore()).isReplay === true ? newClient() : null;
+}
 
 /** @type {(global: object) => void} Jest gives each test file a global object of its own. */
 function attach(global) {
   global[Symbol.for('outboxify.preload.v1')] = {
- adapt, standIn, isLoading: () => loads.size > 0, joinOwnDatabases: (joinPool) => joinOwnDatabases(global, joinPool) };
+    adapt,
+    standIn,
+    // Released runtimes ask this. A replay loads nothing that it has to wait for.
+    isLoading: () => false,
+    joinOwnDatabases: (joinPool) => joinOwnDatabases(global, joinPool),
+  };
 }
 
-module.exports = { attach, isMock, loads, standIns, stubCalls };
+module.exports = { attach, isMock, newClient, newLogger, stubCalls };

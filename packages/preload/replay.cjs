@@ -2,10 +2,11 @@
 'use strict';
 const { appendFileSync } = require('fs');
 // Taken now, because a test may fake the timers later.
-const { clearTimeout: cancel, setTimeout: schedule } = require('timers');
+const { clearTimeout: cancel, setImmediate: defer, setTimeout: schedule } = require('timers');
 const { fileURLToPath } = require('url');
+const { Missing, runExcerpt } = require('./excerpt.cjs');
 const { findByCall, findByText, folder, isCompiledFrom, plan } = require('./plan.cjs');
-const { loads, standIns, stubCalls } = require('./publish.cjs');
+const { newClient, newLogger, stubCalls } = require('./publish.cjs');
 
 /**
  * @typedef {import('./plan.cjs').Wrapper} Wrapper
@@ -79,11 +80,13 @@ function onCall(observed, self, args, mock) {
   if (outer !== undefined && outer.isReplay) return callReal({ stub, wrapper, self, args });
   const state = { isReplay: false, hasPublished: false };
   const isSpy = isPlainSpy(mock, stub);
+  let hasWaited = false;
+  defer(() => (hasWaited = true));
   const result = stubCalls.run(state, callMock);
   const follow = (value) => {
     if (outer !== undefined && state.hasPublished) outer.hasPublished = true;
     // A spy has passed the call on.
-    const replaying = state.hasPublished || isSpy ? null : replay({ stub, wrapper, self, args }, trace);
+    const replaying = state.hasPublished || isSpy ? null : replay({ stub, wrapper, self, args, hasWaited }, trace);
     if (outer !== undefined && replaying !== null) outer.hasPublished = true;
     return replaying === null ? value : stub.runner.global.Promise.resolve(replaying).then(() => value);
   };
@@ -134,16 +137,10 @@ class Unreachable extends Error {}
 
 /** Returns a promise if the caller has to wait, or else null. It never fails: the trace gets the reason. */
 function replay(call, trace) {
-  const { stub, wrapper } = call;
-  const note = (obstacle) => void trace.add('stubs', { name: wrapper.name, site: siteOf(stub.madeAt), ...obstacle });
-  const noteError = (error) =>
-    note(
-      error === stalledReason
-        ? { obstacle: 'stalls' }
-        : error instanceof Unreachable
-          ? { obstacle: 'unreachable', field: error.message || undefined }
-          : { obstacle: 'throws', error: String(Object(Object(error).constructor).name) },
-    );
+  const { stub, wrapper, hasWaited } = call;
+  const note = (obstacle) =>
+    void trace.add('stubs', { name: wrapper.name, site: siteOf(stub.madeAt), hasWaited, ...obstacle });
+  const noteError = (error) => note(toObstacle(error));
   if (!wrapper.publishes) note({ obstacle: 'writes' });
   else if (wrapper.effect !== null) note({ obstacle: 'effect', effect: wrapper.effect });
   else if (!plan.runsWrappers) note({ obstacle: 'breaks-tests' });
@@ -157,6 +154,13 @@ function replay(call, trace) {
       noteError(error);
     }
   return null;
+}
+
+function toObstacle(error) {
+  if (error === stalledReason) return { obstacle: 'stalls' };
+  if (error instanceof Missing) return { obstacle: 'unreachable', missing: error.message || undefined };
+  if (error instanceof Unreachable) return { obstacle: 'unreachable', field: error.message || undefined };
+  return { obstacle: 'throws', error: String(Object(Object(error).constructor).name) };
 }
 
 function inTime(promise, wrapper) {
@@ -179,16 +183,12 @@ function callReal({ stub, wrapper, self, args }) {
   if (prototype !== undefined) return Reflect.apply(original, standInFor(prototype, wrapper, runner), args);
   if (original !== undefined)
     return Reflect.apply(original, hasFields ? self : standInFor(Object.getPrototypeOf(self), wrapper, runner), args);
-  const callIn = (exports) => {
-    const owner = findOwner(exports, wrapper);
-    if (owner === undefined) throw new Unreachable();
-    const isReal = hasFields && Object.prototype.isPrototypeOf.call(owner, self);
-    return Reflect.apply(owner[wrapper.name], isReal ? self : standInFor(owner, wrapper, runner), args);
-  };
-  const loaded = runner.loadActual(wrapper.file, wrapper.className);
-  if (!isThenable(loaded)) return callIn(loaded);
-  loads.add(loaded);
-  return loaded.finally(() => loads.delete(loaded)).then(callIn);
+  const { file, className, excerpt } = wrapper;
+  const exports = runner.loadActual(file, className) || (excerpt && runExcerpt(excerpt, file, runner));
+  const owner = findOwner(exports, wrapper);
+  if (owner === undefined) throw new Unreachable();
+  const isReal = hasFields && Object.prototype.isPrototypeOf.call(owner, self);
+  return Reflect.apply(owner[wrapper.name], isReal ? self : standInFor(owner, wrapper, runner), args);
 }
 
 /** Returns the module, exported object, class or prototype that has a wrapper. */
@@ -214,11 +214,7 @@ function standInFor(owner, { fields, constants, delegates }, runner) {
   for (const [name, role] of Object.entries(fields)) {
     if (self[name] !== undefined) continue;
     if (role === 'other') throw new Unreachable(name);
-    const ready = () => Promise.resolve();
-    const value =
-      role === 'logger' ? new Proxy({}, { get: () => () => {} }) : { waitUntilReady: ready, isReady: ready };
-    standIns.add(value);
-    Object.defineProperty(self, name, { value });
+    Object.defineProperty(self, name, { value: role === 'logger' ? newLogger() : newClient() });
   }
   return self;
 }

@@ -110,12 +110,17 @@ function explainNoMessage(on: readonly TraceRecord[]): Cause {
   };
 }
 
-function explainStub({ name, site, obstacle, effect, error, field }: TracedStub, cite: Cite): Cause {
+function explainStub({ name, site, obstacle, effect, error, field, missing }: TracedStub, cite: Cite): Cause {
   const stub = `a test stubs '${name}'${cite(site)}`;
   if (effect !== undefined)
     return {
       reason: `${stub}, and the real one was not run because it also has '${effect.text}' (${effect.file}:${effect.line})`,
       remedy: `Let '${name}' run in that test, and stub the call in it that sends.`,
+    };
+  if (missing !== undefined)
+    return {
+      reason: `${stub}, and the real one needs ${missing}, which that test does not load`,
+      remedy: `Mock the broker's library in place of the module of '${name}'.`,
     };
   if (obstacle === 'unreachable')
     return {

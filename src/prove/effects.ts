@@ -48,7 +48,8 @@ const pureGlobal =
   /^(?:String|Number|Boolean|BigInt|Date|Map|Set|URL|URLSearchParams|parse(?:Int|Float)|isNaN|(?:en|de)codeURI(?:Component)?|structuredClone|(?:JSON|Math|Date|Number|Array|Buffer|Promise)\.\w+|Object\.(?:keys|values|entries|fromEntries))$/;
 const pureMethod =
   /^(?:to(?:String|ISOString|JSON|Fixed|(?:Lower|Upper)Case)|getTime|trim\w*|pad(?:Start|End)|(?:starts|ends)With|substring|slice|split|join|concat|includes|indexOf|map|flatMap|flat|filter|forEach|reduce|some|every|then|catch|finally)$/;
-const purePackage = /^(?:node:)?(?:crypto|path|uuid|nanoid|ulid|moment|dayjs|luxon|date-fns|rxjs|@nestjs\/config)$/;
+export const purePackage =
+  /^(?:node:)?(?:crypto|path|uuid|nanoid|ulid|moment|dayjs|luxon|date-fns|rxjs|@nestjs\/config)$/;
 const logCall = /(?:^|\.)(?:console|_?log(?:ger)?)\??\.(?:log|trace|debug|verbose|info|warn|error)$/i;
 const runtimeHelper = /^(?:sendAs|waitFor|callBus|storedCall|storeAhead|harmless|outsideScope)$/;
 /** These only wait for a connection that the client opens by itself. */
@@ -193,7 +194,7 @@ function isPassedFunction(call: Invocation, argument: ts.Expression): boolean {
 }
 
 /** The callback of `captureCall` is the send, which is dropped. */
-function isSendBlock(node: ts.Node): boolean {
+export function isSendBlock(node: ts.Node): boolean {
   return isCapture(node.parent) && node.parent.arguments[2] === node;
 }
 
@@ -225,13 +226,19 @@ function findDelegate(field: ts.PropertyAccessExpression, calls: readonly Resolv
 }
 
 function noteField(node: ts.PropertyAccessExpression, fields: Conduct['fields']): void {
-  const { parent, name } = node;
+  if (fields.get(node.name.text) !== 'other') fields.set(node.name.text, findRole(node));
+}
+
+/** Returns what an expression is to the code around it. */
+export function findRole(node: ts.Node): 'client' | 'logger' | 'other' {
+  const { parent } = node;
+  const isReceiver = ts.isPropertyAccessExpression(parent) && parent.expression === node;
+  const isValue = ts.isPropertyAssignment(parent) && parent.initializer === node;
   const isClient =
-    (isCapture(parent) && parent.arguments[1] === node) ||
-    (ts.isPropertyAssignment(parent) && parent.name.getText() === 'client' && isCapture(parent.parent.parent)) ||
-    (ts.isPropertyAccessExpression(parent) && readiness.test(parent.name.text));
-  const role = isClient ? 'client' : logCall.test(parent.getText()) ? 'logger' : 'other';
-  if (fields.get(name.text) !== 'other') fields.set(name.text, role);
+    (isCapture(parent) && calledName(parent) === 'capture' && parent.arguments[1] === node) ||
+    (isValue && parent.name.getText() === 'client' && isCapture(parent.parent.parent)) ||
+    (isReceiver && readiness.test(parent.name.text));
+  return isClient ? 'client' : isReceiver && logCall.test(parent.getText()) ? 'logger' : 'other';
 }
 
 function describe(node: ts.Node): string {

@@ -4,7 +4,7 @@ import { canLoseEvent, CRASH_LEAVES } from '../core/protection.js';
 import { count } from '../report/figures.js';
 import { findCause, type Cite } from './causes.js';
 import { compareCalls, type Difference } from './compare.js';
-import { hasRow, hasWritten, isWithheld, messagesOf, type TraceRecord } from './record.js';
+import { hasRow, hasWritten, isWithheld, messagesOf, type TraceRecord, type TracedStub } from './record.js';
 import { findRepeatFault } from './repeats.js';
 import type { ProofRuleId } from './rules.js';
 import { findAllowedApart, findStoredApart } from './stored-apart.js';
@@ -63,10 +63,27 @@ export function judge(calls: Calls, surroundings: Surroundings): Judgement {
     );
   if (off.some(({ scope }) => scope !== 'off') || on.some(({ scope }) => scope !== 'on'))
     return notProved('the command sets OUTBOX_SCOPES itself', 'Remove that variable from it.', 'command-unreliable');
-  const ofEvent = surroundings.hasEvent === true ? findLossOfEvent(on, surroundings) : null;
+  return findDifference(calls, surroundings) ?? findOwnLoss(calls, surroundings) ?? judgeCrash(calls, surroundings);
+}
+
+/** A stub that waits delays the real function, which the handler is not to blame for. */
+function findOwnLoss(calls: Calls, surroundings: Surroundings): Judgement | null {
+  const findIn = (on: readonly TraceRecord[]): Judgement | null =>
+    (surroundings.hasEvent === true ? findLossOfEvent(on, surroundings) : null) ??
+    findLoss({ ...calls, on }, surroundings);
+  const loss = findIn(calls.on);
+  const [stub] = calls.on.flatMap((call) => findSlowStub(call) ?? []);
+  if (loss === null || stub === undefined) return loss;
+  const reason = `the stub of '${stub.name}'${surroundings.cite(stub.site)} waits, so the real one ran after the commit`;
   return (
-    findDifference(calls, surroundings) ?? ofEvent ?? findLoss(calls, surroundings) ?? judgeCrash(calls, surroundings)
+    findIn(calls.on.filter((call) => findSlowStub(call) === undefined)) ??
+    notProved(reason, 'Let that stub resolve at once.')
   );
+}
+
+function findSlowStub({ store, earlyCommits, stubs }: TraceRecord): TracedStub | undefined {
+  const isLate = store === 'late' || earlyCommits.includes('idle');
+  return isLate ? stubs?.find(({ hasWaited, obstacle }) => hasWaited === true && obstacle === undefined) : undefined;
 }
 
 function findDifference({ off, on, offAgain }: Calls, { cite }: Surroundings): Judgement | null {

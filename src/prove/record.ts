@@ -66,6 +66,10 @@ export interface TracedStub {
   readonly obstacle?: 'writes' | 'effect' | 'unreachable' | 'stalls' | 'throws' | 'breaks-tests';
   /** What an unreachable one needs of `this`. */
   readonly field?: string;
+  /** What an unreachable one needs of a module that the test has not loaded, as a phrase. */
+  readonly missing?: string;
+  /** The stub took longer than a turn of the event loop, and the real function ran only then. */
+  readonly hasWaited?: boolean;
   readonly effect?: Place & { readonly text: string };
   readonly error?: string;
 }

@@ -6,6 +6,7 @@ import type { Place } from '../core/place.js';
 import { ts } from '../core/typescript.js';
 import { callsIn, enclosingClass, findCall, unwrap } from '../editing/ast.js';
 import { calledName, findMadeClients, isCapture, nodeOf, readConduct, type OtherEffect } from './effects.js';
+import { toExcerpt, type Excerpt, type Sources } from './excerpt.js';
 import type { Target } from './match.js';
 
 /** What `packages/preload` reads of such a function. */
@@ -29,6 +30,8 @@ export interface Wrapper {
   /** The read-only fields of its class that are a literal. */
   readonly constants: Readonly<Record<string, string | number>>;
   readonly calls: readonly WrapperCall[];
+  /** For a test that never loads its module. Null if it must not run. */
+  readonly excerpt: Excerpt | null;
 }
 
 /** From the first line of a call to the start of its arguments. */
@@ -42,12 +45,8 @@ interface Edge {
   readonly callee: FunctionRef;
 }
 
-/** `isOwnCode` is false for the files of the runtime. */
-export function findWrappers(
-  analysis: Analysis,
-  handlers: readonly Target[],
-  { root, isOwnCode }: { readonly root: string; readonly isOwnCode: (file: string) => boolean },
-): readonly Wrapper[] {
+export function findWrappers(analysis: Analysis, handlers: readonly Target[], sources: Sources): readonly Wrapper[] {
+  const { root, isOwnCode } = sources;
   const publishes = ({ call: { effects } }: Edge): boolean => effects.publish || effects.store;
   const writes = ({ call }: Edge): boolean =>
     call.effects.write && handlers.some(({ file }) => file === call.span.file);
@@ -90,6 +89,7 @@ export function findWrappers(
       fields: Object.fromEntries(fields),
       constants: Object.fromEntries(enclosingClass(fn)?.members.flatMap(readConstant) ?? []),
       calls: group.flatMap((edge) => locateCall(analysis, edge, root)),
+      excerpt: group.some(publishes) && conduct.effect === null ? toExcerpt(sources, first.callee.file, fn) : null,
     };
     return wrapper.name === '' || marks.length === 0 ? [] : [wrapper];
   });
