@@ -17,9 +17,9 @@ final class Messenger
     /** The host in a DSN of these schemes is no machine. */
     private const WITHOUT_SERVER = '/^(?:doctrine|sync|in-memory|schedule|test):/';
 
-    /** By default, the message of a killed worker comes back after an hour. */
+    /** By default, the message of a killed worker comes back after an hour, and PostgreSQL is asked each minute. */
     private const TIMERS = [
-        '/^doctrine:/' => ['redeliver_timeout' => 3],
+        '/^doctrine:/' => ['redeliver_timeout' => 3, 'check_delayed_interval' => 200, 'get_notify_timeout' => 100],
         '/^(?:redis|valkey)s?:/' => ['redeliver_timeout' => 3, 'claim_interval' => 500],
     ];
 
