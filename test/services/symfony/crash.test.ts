@@ -1,10 +1,13 @@
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { cpSync, readFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { CrashEvent } from '../../../src/crash/events.js';
+import { installedBin } from '../../pack/installed.js';
 import { temporaryProject } from '../../project.js';
 import { SymfonyApp } from '../../symfony/symfony-app.js';
+import { freePort } from '../relay/relay-kit.js';
 import { service } from '../service.js';
 import { isHere, target } from '../target.js';
 
@@ -17,6 +20,9 @@ type Variables = Readonly<Record<string, string>>;
 function createHotel(env: Variables): SymfonyApp {
   const app = new SymfonyApp('hotel', php.url, env);
   cpSync('fixtures/crash/hotel', app.root, { recursive: true });
+  // PHP's web server does not pass the environment on to Symfony.
+  const lines = Object.entries({ APP_ENV: 'prod', APP_SECRET: 'test', REVIEW_DELAY_MS: '0', ...env });
+  writeFileSync(path.join(app.root, '.env'), lines.map(([name, value]) => `${name}="${value}"\n`).join(''));
   return app;
 }
 
@@ -63,5 +69,68 @@ describe.skipIf(!isAvailable)("the crash test's observer of PHP", () => {
     const { events, signal } = await observe(app, ['bin/console', ...command]);
     expect(events.at(-1)).toMatchObject({ type: 'remote', host: new URL(url).hostname.toLowerCase() });
     expect(signal).toBe('SIGKILL');
+  });
+});
+
+/** Returns the exit code of `outboxify crash`, and its verdict for each message. */
+async function crash(app: SymfonyApp, env: Variables, waitSeconds: number, routes: readonly string[]) {
+  const address = `127.0.0.1:${await freePort()}`;
+  const commands = [
+    `-S ${address} -t public`,
+    'bin/console messenger:consume async database --sleep=0.1',
+    'bin/console app:relay',
+  ];
+  const starts = commands.flatMap((command) => ['--start', `'${php.url}' ${command}`]);
+  const flags = [...starts, '--wait', String(waitSeconds), '--format', 'json'];
+  const args = [installedBin(), 'crash', ...flags, '--', 'node', 'requests.mjs', address, ...routes];
+  const options = { cwd: app.root, env: { ...process.env, ...env } };
+  const [exitCode, stdout, stderr] = await new Promise<[unknown, string, string]>((resolve) =>
+    execFile(process.execPath, args, options, (error, ...output) => resolve([error?.code ?? 0, ...output])),
+  );
+  const { messages = [] } = JSON.parse(stdout || '{}') as { messages?: Record<string, string>[] };
+  const verdicts = Object.fromEntries(messages.map(({ unit, message, verdict }) => [`${unit} ${message}`, verdict]));
+  return { outcome: { exitCode, verdicts }, output: stdout + stderr };
+}
+
+describe.skipIf(!isAvailable).concurrent('outboxify crash on Symfony', () => {
+  it('finds the losses and the phantom of the original, on PostgreSQL', async () => {
+    const env = await createServers('postgresql');
+    const app = createHotel(env);
+    await app.console('doctrine:schema:update', '--force', '--complete');
+    const { outcome, output } = await crash(app, env, 8, ['/guests', '/guests/{guest}/email', '/vouchers', '/orders']);
+    expect(outcome, output).toEqual({
+      exitCode: 1,
+      verdicts: {
+        'POST /guests async/GuestRegistered': 'lost',
+        'POST /guests/*/email async/GuestEmailChanged': 'phantom',
+        'POST /vouchers async/VoucherIssued': 'lost',
+        // It commits with its write, and its job runs again after a kill.
+        'POST /orders database/VoucherOrdered': 'recovered',
+        'job VoucherOrdered async/VoucherIssued': 'doubled',
+      },
+    });
+  });
+
+  it('finds that our patch and an outbox by hand lose nothing, on MariaDB', async () => {
+    const env = await createServers('mariadb');
+    const app = createHotel(env);
+    // The hotel's own migration is written for PostgreSQL.
+    rmSync(path.join(app.root, 'migrations/Version20240304091500.php'));
+    await app.console('doctrine:schema:update', '--force', '--complete');
+    await app.outboxify('init');
+    await app.outboxify('migration', 'outbox', '--database', 'mariadb', '--write');
+    for (const handler of ['GuestController.register', 'VoucherController.issue'])
+      await app.outboxify('rewrite', handler, '--to', 'dual-publish', '--write');
+    await app.deploy();
+    const { outcome, output } = await crash(app, env, 15, ['/guests', '/vouchers', '/gifts']);
+    // Each is recovered after a kill behind its commit, and sent again after one behind its publish.
+    expect(outcome, output).toEqual({
+      exitCode: 0,
+      verdicts: {
+        'POST /guests async/GuestRegistered': 'doubled',
+        'POST /vouchers async/VoucherIssued': 'doubled',
+        'POST /gifts async/VoucherGifted': 'doubled',
+      },
+    });
   });
 });

@@ -10,14 +10,15 @@ final class Source
     /** @var resource|null set by PHP */
     public $context;
 
-    /** @var (\Closure(string): string)|null */
+    /** @var (\Closure(string, string): string)|null gets the code and its path */
     private static ?\Closure $edit = null;
     private string $unread = '';
 
     /** @param \Closure(string): string $edit */
     public static function autoload(string $class, \Closure $edit): void
     {
-        self::intercept($edit);
+        $file = '/' . Values::shorten($class) . '.php';
+        self::intercept(static fn(string $code, string $path) => str_ends_with($path, $file) ? $edit($code) : $code);
         try {
             spl_autoload_call($class);
         } finally {
@@ -34,7 +35,7 @@ final class Source
             return false;
         }
         $openedPath = realpath($path);
-        $this->unread = $edit(file_get_contents($path));
+        $this->unread = $edit(file_get_contents($path), $path);
 
         return true;
     }
