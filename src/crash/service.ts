@@ -169,7 +169,8 @@ export class ObservedService {
 
   #readEvents(): void {
     for (const line of this.#log.readNew()) {
-      const event = parseEvent(line);
+      const parsed = parseEvent(line);
+      const event = parsed === null || this.scripts.has(parsed.launch) ? parsed : withoutCommand(parsed);
       if (event === null) continue;
       if (event.type === 'remote' && event.isWeb !== true) throw refuseHost(event.host);
       if (event.type === 'remote') this.blockedHosts.add(event.host);
@@ -200,6 +201,14 @@ export function refuseHost(host: string, source = ''): ToolError {
     code: 'remote-host',
     hint: `Point the service at test servers here. If that host is one, add --allow-host ${host}.`,
   });
+}
+
+/** A console command that keeps running, such as a relay, is no unit of work. */
+function withoutCommand(event: CrashEvent): CrashEvent | null {
+  if (!('unit' in event) || event.unit?.kind !== 'command') return event;
+  if (event.type !== 'commit' && event.type !== 'publish') return null;
+  const { unit: _, ...step } = event;
+  return step;
 }
 
 /** A kill can cut a line short. The observers are ours, so a whole one has this shape. */

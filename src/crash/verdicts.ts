@@ -52,6 +52,8 @@ function judge(probe: Probe, outcome: Aftermath | null | undefined, { waitFor }:
     if (copies === 0) return unknown('it is stored before its write commits, and a kill between the two left neither');
     if (outcome.hasCommitted)
       return unknown('it is sent before its write commits, but that write committed all the same');
+    if (outcome.retry?.hasEnded === false)
+      return unknown('it is sent before its write commits, and its job has not run again');
     const verb = probe.point.step.type === 'publish' ? 'sent' : 'stored';
     return { verdict: 'phantom', reason: `${verb} before its write commits: it arrived, and the write did not` };
   }
@@ -60,6 +62,7 @@ function judge(probe: Probe, outcome: Aftermath | null | undefined, { waitFor }:
     return copies > 1 ? { verdict: 'doubled', reason: `${reason}, ${copies} times` } : { verdict: 'recovered', reason };
   }
   const reason = `not published within ${toSeconds(waitFor(probe))} of the restart`;
+  if (outcome.retry?.hasEnded === false) return unknown(`${reason}, but its job has not run again either`);
   if (pair.isGuess) return unknown(`${reason}, but a timer sends it, perhaps for another request`);
   if (pair.isStored && pair.anchor.step.isTest === true)
     return unknown(`${reason}, but recovery may be off, since NODE_ENV or APP_ENV is 'test'`);

@@ -25,6 +25,7 @@ const hooks = [
   ...require('./bull.cjs').hooks,
   ...require('./amqp.cjs').hooks,
   ...require('./kafka.cjs').hooks,
+  ...require('./mqtt.cjs').hooks,
 ];
 
 const offered = new WeakSet();

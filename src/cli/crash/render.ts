@@ -67,7 +67,9 @@ function explainNothing({ results, commits, publishes }: Report): readonly strin
   if (results.some(({ verdict }) => verdict !== 'cannot-tell')) return [];
   const causes = [
     ...(commits > 0 ? [] : ['It saw no commit, and sees those of pg, mysql2, mariadb, mongodb and Doctrine.']),
-    ...(publishes > 0 ? [] : ['It saw no publish, and sees those of BullMQ, Bull, amqplib, KafkaJS and Messenger.']),
+    ...(publishes > 0
+      ? []
+      : ['It saw no publish, and sees those of BullMQ, Bull, amqplib, KafkaJS, MQTT.js and Messenger.']),
   ];
   const advice = 'The script has to reach a handler in a process of --start, outside of a container.';
   return ['Nothing was proved.', ...causes, ...(causes.length > 0 ? [advice] : [])];
