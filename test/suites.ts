@@ -7,6 +7,7 @@ export const endToEnd = [
   'test/set-up/update/*.test.ts',
   'test/cdc/captured.test.ts',
   'test/check/schema/database.test.ts',
+  'test/crash/processes.test.ts',
   'test/cli/{all-at-once,bin,encodings,first-commit,first-pull-request,floor,gates,hostile-names,join}.test.ts',
   'test/cli/{later-edits,linked,plan,pool-choice,proofs,pull-requests,rewrite,rewrite-projects}.test.ts',
   'test/cli/{descriptions,plan-pool,service-facts,shared-edits,status,subfolder,symfony-code}.test.ts',

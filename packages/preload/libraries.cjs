@@ -5,6 +5,7 @@ const { types } = require('util');
 const vm = require('vm');
 const { watchDatabases } = require('./databases.cjs');
 const { watchNest } = require('./nest.cjs');
+const { onRequire, patch } = require('./patch.cjs');
 const { isCompiledFrom, plan, withStandIns } = require('./plan.cjs');
 const { attach, isMock } = require('./publish.cjs');
 const { captureStack, observe } = require('./replay.cjs');
@@ -15,15 +16,6 @@ const { defineProperty } = Object;
 
 /** The source files that Jest's present test has run. Loading any other could open a connection that its mock was to prevent. */
 const loaded = new Set();
-
-/** Replaces a method. `around` gets what calls the old one, then the arguments. */
-function patch(owner, name, around) {
-  const method = owner[name];
-  if (typeof method !== 'function') return;
-  owner[name] = function (...args) {
-    return around.call(this, (others = args) => Reflect.apply(method, this, others), ...args);
-  };
-}
 
 /** @type {(mock: Function, runner: Runner) => Function} Its methods such as `mockResolvedValue` return the mock itself. */
 function observeChained(mock, runner) {
@@ -121,13 +113,11 @@ function watchJest(names) {
       return exports;
     });
   };
-  patch(Module, '_load', (proceed, request) => {
-    const exports = proceed();
+  onRequire((request, exports) => {
     const found = request === 'jest-mock' ? exports.ModuleMocker : request === 'jest-runtime' ? exports.default : null;
-    if (typeof found !== 'function' || seen.has(found)) return exports;
+    if (typeof found !== 'function' || seen.has(found)) return;
     seen.add(found);
     (request === 'jest-mock' ? watchMocker : watchRuntime)(found);
-    return exports;
   });
   // Jest up to 29 compiles a module as a script, and later versions as a function.
   patch(vm, 'compileFunction', (proceed, _code, _parameters, options) => {
@@ -202,11 +192,9 @@ function isNestBuilder(request) {
 
 /** For the modules that Node loads itself. */
 function watchNode(names) {
-  patch(Module, '_load', (proceed, request) => {
-    const exports = proceed();
+  onRequire((request, exports) => {
     if (isNestBuilder(request)) watchNest(exports, names, globalThis);
     watchDatabases(request, exports, globalThis);
-    return exports;
   });
   const compile = Module.prototype._compile;
   Module.prototype._compile = function (code, file, ...rest) {

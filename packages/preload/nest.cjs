@@ -1,16 +1,10 @@
 // Finds the hand-made providers of Nest's testing module, and takes their methods for stubs.
 'use strict';
+const { findHolder } = require('./patch.cjs');
 const { isMock } = require('./publish.cjs');
 const { captureStack, observe } = require('./replay.cjs');
 
 const seen = new WeakSet();
-
-/** Returns the prototype, or the object itself, that has a property. */
-function findHolder(object, name) {
-  let holder = Object(object);
-  while (holder !== null && !Object.prototype.hasOwnProperty.call(holder, name)) holder = Object.getPrototypeOf(holder);
-  return holder;
-}
 
 function methodOf(holder, name) {
   const { value } = (holder && Object.getOwnPropertyDescriptor(holder, name)) || {};

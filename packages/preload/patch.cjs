@@ -24,7 +24,7 @@ function onRequire(listener) {
   });
 }
 
-/** @type {(prototype: object | null, name: string) => object | null} Returns the object or prototype that has a property. */
+/** @type {(object: unknown, name: string) => object | null} Returns the object or prototype that has a property. */
 function findHolder(object, name) {
   let holder = Object(object);
   while (holder !== null && !Object.prototype.hasOwnProperty.call(holder, name)) holder = Object.getPrototypeOf(holder);

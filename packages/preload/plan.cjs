@@ -17,7 +17,7 @@ function isCompiledFrom({ marks }, value) {
   return marks.every((mark) => words.has(mark));
 }
 
-const standIn = "globalThis[Symbol.for('outboxify.preload.v1')].standIn()";
+const standIn = "globalThis[Symbol.for('outboxify.preload.v2')].standIn()";
 
 /**
  * Returns a file's code, in which a wrapper that runs after its stub does not make its client. Any other call still does.

@@ -88,11 +88,9 @@ function standIn() {
 
 /** @type {(global: object) => void} Jest gives each test file a global object of its own. */
 function attach(global) {
-  global[Symbol.for('outboxify.preload.v1')] = {
+  global[Symbol.for('outboxify.preload.v2')] = {
     adapt,
     standIn,
-    // Released runtimes ask this. A replay loads nothing that it has to wait for.
-    isLoading: () => false,
     joinOwnDatabases: (joinPool) => joinOwnDatabases(global, joinPool),
   };
 }

@@ -36,12 +36,11 @@ export async function runCrash(options: CrashOptions): Promise<ExitCode> {
   out.print(options.format === 'json' ? renderJson(report) : renderText(report, out.style));
   if (workspace.read(configFile) !== null)
     await saveProofs(context, project.facts.handlers, toProofs(report), options.command);
-  if (report.results.some(isFault)) return exitCode.findings;
   const unreached = report.results.find(({ isUnreached }) => isUnreached);
-  if (unreached !== undefined) {
-    out.error(`error  The script did not reach '${unreached.name}' again.\n  ${adviseRepeat(options)}`);
-    return exitCode.error;
-  }
+  if (unreached !== undefined)
+    out.error(`error The script did not reach '${unreached.name}' again.\n  ${adviseRepeat(options)}`);
+  if (report.results.some(isFault)) return exitCode.findings;
+  if (unreached !== undefined) return exitCode.error;
   return report.results.every(({ verdict }) => verdict === 'cannot-tell') ? exitCode.findings : exitCode.ok;
 }
 

@@ -74,15 +74,13 @@ const tracing = Reflect.get(globalThis, stateKey) as typeof initial;
 interface Preload {
   /** Returns a publish with the client and the send that it is to use, and fields for its messages in the trace. */
   adapt<Publish>(publish: Publish): Publish & { readonly marks: Step };
-  /** True while it loads a mocked module's original. That time must not count as the handler being idle. */
-  isLoading(): boolean;
   /** Passes the databases that a test makes itself to a function. */
   joinOwnDatabases(joinPool: (database: unknown) => unknown): void;
 }
 
 export function findPreload(): Preload | undefined {
   if (tracing.folder === '') return undefined;
-  return Reflect.get(globalThis, Symbol.for('outboxify.preload.v1')) as Preload | undefined;
+  return Reflect.get(globalThis, Symbol.for('outboxify.preload.v2')) as Preload | undefined;
 }
 
 /** A timer or socket keeps its context forever, so a trace takes only this much after its work has ended. */

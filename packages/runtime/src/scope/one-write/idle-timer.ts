@@ -1,5 +1,4 @@
 import { clearTimeout, setImmediate, setTimeout } from '../../common/real-timers.js';
-import { findPreload } from '../../prove/trace.js';
 import { limits } from '../../core/connection/pool.js';
 import { outside } from '../../core/state/frames.js';
 
@@ -61,7 +60,7 @@ export class Backstop {
   }
 
   private tick(): void {
-    if (findPreload()?.isLoading() !== true) this.ticksLeft -= 1;
+    this.ticksLeft -= 1;
     this.timer = this.ticksLeft > 0 ? setTimeout(() => this.tick(), 1) : null;
     if (this.timer === null) this.onIdle('idle');
   }
