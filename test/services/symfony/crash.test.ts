@@ -119,8 +119,8 @@ describe.skipIf(!isAvailable).concurrent('outboxify crash on Symfony', () => {
     await app.console('doctrine:schema:update', '--force', '--complete');
     await app.outboxify('init');
     await app.outboxify('migration', 'outbox', '--database', 'mariadb', '--write');
-    for (const handler of ['GuestController.register', 'VoucherController.issue'])
-      await app.outboxify('rewrite', handler, '--to', 'dual-publish', '--write');
+    await app.outboxify('rewrite', 'GuestController.register', '--to', 'dual-publish', '--form', 'captured', '--write');
+    await app.outboxify('rewrite', 'VoucherController.issue', '--to', 'dual-publish', '--write');
     await app.deploy();
     const { outcome, output } = await crash(app, env, 15, ['/guests', '/vouchers', '/gifts']);
     // Each is recovered after a kill behind its commit, and sent again after one behind its publish.
