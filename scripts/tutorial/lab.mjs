@@ -2,13 +2,12 @@
 import { fork } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { fileURLToPath } from 'node:url';
 import { start, stop, stopChildrenAtEnd, until } from '../demo/children.mjs';
 import { query } from '../demo/postgres.mjs';
 import { clear } from '../demo/stage.mjs';
 import { addressFile, isListening, readAddresses } from './addresses.mjs';
 
-const usage = 'Usage: ./lab start | migrate | open <title> | crash <title> | restart | worker | stop';
+const usage = 'Usage: ./lab start | migrate | open <title> | stop';
 let env = await readAddresses();
 
 async function startServers() {
@@ -52,11 +51,10 @@ async function migrate() {
  * Starts a built file of the service, and returns its process once a condition holds.
  * @param {string} file
  * @param {(output: string) => boolean | Promise<boolean>} condition
- * @param {string[]} flags Node's flags.
  */
-async function runUntil(file, condition, flags = []) {
+async function runUntil(file, condition) {
   if (!existsSync(file)) throw new Error(`${file} does not exist. Run 'npm run build' first.`);
-  const child = start(file, process.execPath, [...flags, file], { env: { ...env, OUTBOX_RECOVERY_GRACE_MS: '2000' } });
+  const child = start(file, process.execPath, [file], { env: { ...env, OUTBOX_RECOVERY_GRACE_MS: '2000' } });
   await until(file, () => {
     if (child.process.exitCode !== null) throw new Error(`${file} has ended.`);
     return condition(child.output);
@@ -67,68 +65,44 @@ async function runUntil(file, condition, flags = []) {
 }
 
 /**
+ * Posts a ticket, and reports what the worker has made of each copy of its event.
  * @param {string | undefined} title
- * @param {string[]} flags Node's flags for the service.
  */
-async function openTicket(title, flags = []) {
+async function openTicket(title) {
   if (title === undefined) throw new Error(`The title is missing. ${usage}`);
-  const server = await runUntil('dist/server.js', (output) => output.includes('listening'), flags);
-  const request = { method: 'POST', body: JSON.stringify({ title }) };
-  const response = await fetch(`http://127.0.0.1:${env.PORT}/tickets`, request).catch(() => null);
-  if (response === null) {
-    const { code, signal } = await server.exited;
-    return console.log(`POST /tickets: no response. The service ended with ${signal ?? code}.`);
-  }
-  if (!response.ok) throw new Error(`POST /tickets: ${response.status}\n${server.output}`);
-  console.log(`POST /tickets: ${response.status} ${await response.text()}`);
-  await stop(server);
-}
-
-async function runWorker() {
+  const [{ inbox }] = await runSql("SELECT to_regclass('inbox') AS inbox");
+  if (inbox === null) throw new Error("There is no inbox yet. Run 'outboxify migration inbox --write' and './lab migrate' first.");
   const { Queue } = createRequire(addressFile)('bullmq');
   const queue = new Queue('tickets', { connection: { url: env.REDIS_URL } });
-  const isEmpty = async () => (await queue.getJobCountByTypes('waiting', 'active', 'delayed')) === 0;
   try {
-    await stop(await runUntil('dist/worker.js', isEmpty));
-    // While BullMQ keeps a finished job it ignores a copy with the same id, which would hide the work of the inbox.
-    await queue.clean(0, 0, 'completed');
+    // A kill can leave an event both in the outbox and in the queue, which would count as a duplicate.
+    await runSql("DELETE FROM outbox WHERE status <> 'sent'");
+    await queue.drain();
+    await postTicket(title);
+    await stop(await runUntil('dist/worker.js', async () => (await queue.getJobCountByTypes('waiting', 'active', 'delayed')) === 0));
   } finally {
     await queue.close();
   }
-  await printTickets();
+  const [{ count }] = await runSql('SELECT count(*) FROM notices WHERE title = $1', [title]);
+  const [{ sum }] = await runSql('SELECT sum(duplicates) FROM inbox');
+  console.log(`Notices for this ticket: ${count}\nDuplicates that the inbox dropped: ${sum ?? 0}`);
 }
 
-async function printTickets() {
-  const select = (statement) => query(env.DATABASE_URL, statement);
-  const tickets = await select('SELECT id, title, (SELECT count(*) FROM notices WHERE title = tickets.title) FROM tickets ORDER BY id');
-  for (const { id, title, count } of [{ id: 'Ticket', title: 'Title', count: 'Notices' }, ...tickets])
-    console.log(`${String(id).padEnd(7)} ${title.padEnd(24)} ${count}`);
-  const [{ inbox }] = await select("SELECT to_regclass('inbox') AS inbox");
-  if (inbox === null) return;
-  const [{ sum }] = await select('SELECT sum(duplicates) FROM inbox');
-  console.log(`Duplicates that the inbox dropped: ${sum ?? 0}`);
-}
-
-/** Runs the service, without a request, until its outbox has no event that waits. */
-async function restart() {
-  const isEmpty = async () => (await query(env.DATABASE_URL, "SELECT 1 FROM outbox WHERE status <> 'sent'")).length === 0;
-  const server = await runUntil('dist/server.js', async (output) => output.includes('listening') && (await isEmpty()));
-  // Recovery logs a row after it has marked it. A relay logs none.
-  const deadline = Date.now() + 3_000;
-  await until('The log of recovery', () => server.output.includes('recovered') || Date.now() > deadline);
+/** Runs the service for one request, and then until its outbox has no event that waits. */
+async function postTicket(title) {
+  const server = await runUntil('dist/server.js', (output) => output.includes('listening'));
+  const response = await fetch(`http://127.0.0.1:${env.PORT}/tickets`, { method: 'POST', body: JSON.stringify({ title }) });
+  if (!response.ok) throw new Error(`POST /tickets: ${response.status}\n${server.output}`);
+  console.log(`POST /tickets: ${response.status} ${await response.text()}`);
+  await until('Sending the event', async () => (await runSql("SELECT 1 FROM outbox WHERE status <> 'sent'")).length === 0);
   await stop(server);
-  console.log(server.output.trimEnd());
 }
 
-const commands = {
-  start: startServers,
-  migrate,
-  open: openTicket,
-  crash: (title) => openTicket(title, ['--require', fileURLToPath(new URL('crash.cjs', import.meta.url))]),
-  worker: runWorker,
-  restart,
-  stop: stopServers,
-};
+function runSql(statement, values) {
+  return query(env.DATABASE_URL, statement, values);
+}
+
+const commands = { start: startServers, migrate, open: openTicket, stop: stopServers };
 
 stopChildrenAtEnd();
 try {

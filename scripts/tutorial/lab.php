@@ -8,7 +8,6 @@ use App\Kernel;
 use Symfony\Bundle\FrameworkBundle\Console\Application;
 use Symfony\Component\Console\Input\StringInput;
 use Symfony\Component\HttpFoundation\Request;
-use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpSender;
 use Symfony\Component\Messenger\Event\WorkerRunningEvent;
 
 require __DIR__.'/config/bootstrap.php';
@@ -20,18 +19,6 @@ function register(Kernel $kernel, string $name): int
     echo "POST /guests: {$response->getStatusCode()}\n";
 
     return $response->isSuccessful() ? 0 : 1;
-}
-
-/** Messenger loads its AMQP sender at the first send. `exit` then skips every `catch` and `finally`, as a crash does. */
-function crash(Kernel $kernel, string $name): int
-{
-    spl_autoload_register(static function (string $class): void {
-        if (AmqpSender::class === $class) {
-            exit("POST /guests: no response. PHP ended just before the send.\n");
-        }
-    }, prepend: true);
-
-    return register($kernel, $name);
 }
 
 function runWorker(Kernel $kernel): int
@@ -46,11 +33,11 @@ function runWorker(Kernel $kernel): int
     $console->setAutoExit(false);
     $exitCode = $console->run(new StringInput('messenger:consume async --sleep=0 --quiet'));
 
-    $guests = $container->get('doctrine')->getConnection()->fetchAllNumeric(
-        "SELECT name, (SELECT count(*) FROM notification WHERE guest_id = guest.id) FROM guest WHERE name <> 'Test' ORDER BY id",
+    $newest = $container->get('doctrine')->getConnection()->fetchNumeric(
+        'SELECT name, (SELECT count(*) FROM notification WHERE guest_id = guest.id) FROM guest ORDER BY id DESC LIMIT 1',
     );
-    foreach ([['Guest', 'Notifications'], ...$guests] as $row) {
-        vprintf("%-7s %s\n", $row);
+    if (false !== $newest) {
+        vprintf("Notifications for %s: %d\n", $newest);
     }
 
     return $exitCode;
@@ -58,7 +45,7 @@ function runWorker(Kernel $kernel): int
 
 function printUsage(): int
 {
-    fwrite(STDERR, "Usage: php lab.php register <name> | crash <name> | worker\n");
+    fwrite(STDERR, "Usage: php lab.php register <name> | worker\n");
 
     return 1;
 }
@@ -68,7 +55,6 @@ $kernel->boot();
 
 exit(match ([$argv[1] ?? '', $argc]) {
     ['register', 3] => register($kernel, $argv[2]),
-    ['crash', 3] => crash($kernel, $argv[2]),
     ['worker', 2] => runWorker($kernel),
     default => printUsage(),
 });

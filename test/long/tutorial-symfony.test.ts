@@ -2,6 +2,7 @@ import path from 'node:path';
 import amqp from 'amqplib';
 import { onTestFinished, test } from 'vitest';
 import { installVendor } from '../symfony/vendor.js';
+import { freePort } from '../services/relay/relay-kit.js';
 import { freshDatabase, service } from '../services/service.js';
 import { TutorialReader } from '../services/cli/tutorial-reader.js';
 
@@ -22,6 +23,7 @@ test.skipIf(!php.available || !rabbitmq.available || !database.available)(
     const reader = new TutorialReader({
       DATABASE_URL: database.url,
       MESSENGER_TRANSPORT_DSN: `${rabbitmq.url.replace(/\/$/, '')}/%2f/${exchange}`,
+      HOTEL: `127.0.0.1:${await freePort()}`,
       OUTBOX_MONITORING_PORT: '0',
     });
     await reader.type(`PATH="$PATH:${path.dirname(php.url)}"`);

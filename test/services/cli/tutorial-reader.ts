@@ -14,6 +14,12 @@ type Variables = Record<string, string>;
 /** A block of commands, and the block of output that directly follows it, if any. */
 const STEP = /^```sh\n([^]*?)\n```\n(?:```\w*\n([^]*?)\n```\n)?/gm;
 
+/** `scan` fails on a tutorial's original code, and `crash` where the page shows a loss. */
+function expectedCode(line: string, shown: string): number {
+  const isLoss = line.startsWith('outboxify crash ') && /^lost /m.test(shown);
+  return line === 'outboxify scan' || isLoss ? 1 : 0;
+}
+
 /** Types a tutorial's commands into a shell that starts in this repository and has an empty home folder. */
 export class TutorialReader {
   private env: Variables;
@@ -37,7 +43,7 @@ export class TutorialReader {
       let output = '';
       for (const line of commands.split('\n')) {
         const standIn = Object.entries(standIns).find(([start]) => line.startsWith(start))?.[1];
-        if (standIn === undefined) output += await this.type(line);
+        if (standIn === undefined) output += await this.type(line, expectedCode(line, shown));
         else await standIn();
       }
       const parts = shown.split('…').map((part) => part.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&'));
@@ -46,11 +52,11 @@ export class TutorialReader {
   }
 
   /** Returns what a command prints. A plain call of outboxify runs in this process, which saves loading it. */
-  async type(line: string): Promise<string> {
+  async type(line: string, expected = 0): Promise<string> {
     const { code, stdout, stderr } = /^outboxify [\w .-]+$/.test(line)
       ? await outboxify(line.split(' ').slice(1), { cwd: this.cwd, env: this.env })
       : await this.inShell(line);
-    expect(code, `${line}\n${stdout}${stderr}`).toBe(line === 'outboxify scan' ? 1 : 0);
+    expect(code, `${line}\n${stdout}${stderr}`).toBe(expected);
     return stdout + stderr;
   }
 
