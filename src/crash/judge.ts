@@ -9,6 +9,8 @@ import { isLongId, readCommit, readMessage } from './values.js';
 export interface Probe {
   readonly pair: LearnedPair;
   readonly point: KillPoint;
+  /** How long after the restart the message may come. */
+  readonly waitMs: number;
 }
 
 export interface Kill {

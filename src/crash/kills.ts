@@ -7,8 +7,6 @@ import { now, type ObservedService } from './service.js';
 export interface KillSettings {
   readonly service: ObservedService;
   readonly recording: Recording;
-  /** Returns how long a message may take. */
-  readonly waitFor: (probe: Probe) => number;
   readonly onKill: (probe: Probe, isAlone: boolean) => void;
   readonly onWait: (messages: number, waitMs: number) => void;
 }
@@ -66,7 +64,7 @@ async function runRound(
   settings: KillSettings,
   isAlone: boolean,
 ): Promise<Outcomes> {
-  const { service, waitFor } = settings;
+  const { service } = settings;
   const kills = new Map<Probe, Kill>();
   const read = (probe: Probe): Aftermath | null => {
     const kill = kills.get(probe);
@@ -81,7 +79,10 @@ async function runRound(
     if (kill === null) continue;
     last = kill;
     for (const probe of group) kills.set(probe, kill);
-    const expected = group.filter(({ pair }) => pair.isStored);
+    // A second copy needs no such certainty, unless only the time can tell it from the next run's message.
+    const expected = group.filter(
+      ({ pair, point }) => pair.isStored && (point.step.type === 'commit' || !pair.hasNewIds),
+    );
     await service.until(
       onNewEvents(service, () => expected.every(hasArrived)),
       promptMs,
@@ -90,20 +91,26 @@ async function runRound(
   }
   const isOpen = (probe: Probe): boolean => {
     const outcome = read(probe);
-    const awaitsMessage = probe.point.step.type === 'commit' && outcome?.arrivedAfterMs === null;
+    const awaitsMessage =
+      (probe.point.step.type === 'commit' || expectsCopy(probe)) && outcome?.arrivedAfterMs === null;
     return outcome?.hasIds === true && (awaitsMessage || outcome.retry?.hasEnded === false);
   };
   const open = [...kills.keys()].filter(isOpen);
   const since = last?.restartedAt ?? now();
-  if (open.length > 0) settings.onWait(open.length, Math.max(...open.map(waitFor)));
+  if (open.length > 0) settings.onWait(open.length, Math.max(...open.map(({ waitMs }) => waitMs)));
   for (const probe of open)
     await service.until(
       onNewEvents(service, () => !isOpen(probe)),
-      since + waitFor(probe) - now(),
+      since + probe.waitMs - now(),
     );
   // A second copy may follow.
   if (kills.size > 0) await settle(service, service.events.length, 1_000);
   return new Map(groups.flat().map((probe) => [probe, read(probe)]));
+}
+
+/** What has stored a message may send it again after a kill behind its publish. */
+function expectsCopy({ pair }: Probe): boolean {
+  return pair.isStored && pair.early === null;
 }
 
 /** Runs the script until the process dies at the group's point, and starts that process again. */

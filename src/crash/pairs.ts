@@ -206,7 +206,7 @@ function findStranded({ commits, isOutbox, taken }: Run, publishes: readonly Pub
   );
   const isStore = (write: Write): boolean => write.verb === 'INSERT' && isOutbox(write);
   const lastTouch =
-    commits.findLast(({ writes }) => writes.some((write) => isOutbox(write) && !isStore(write)))?.at ?? 0;
+    commits.findLast(({ writes }) => writes.some((write) => isOutbox(write) && !isStore(write)))?.at ?? -Infinity;
   return commits.filter(
     ({ unit, writes, key, at }) =>
       unit !== undefined && writes.some(isStore) && !publishing.has(unit.id) && !explained.has(key) && at > lastTouch,

@@ -159,6 +159,7 @@ export class ObservedService {
       OUTBOXIFY_CRASH: this.#folder,
       OUTBOXIFY_CRASH_PROCESS: String(number),
       OUTBOX_RECOVERY_GRACE_MS: '1000',
+      OUTBOX_IDLE_MAX_MS: '100',
       npm_config_update_notifier: 'false',
     };
     const group = startGroup({ command, cwd: this.commands.cwd, env, scratchFolder: this.#folder });

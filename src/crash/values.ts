@@ -100,15 +100,17 @@ function listLeaves(given: unknown, place: Omit<Leaf, 'value'>, depth = 0): read
   });
 }
 
-/** Returns the value that a text holds in JSON, the properties of one that PHP has serialized, or else the argument. */
+/** Returns what a text holds in JSON, also in base64 or hex, or the properties that PHP has serialized. Else the argument. */
 function parseText(value: unknown): unknown {
   if (typeof value !== 'string') return value;
   if (/^[Oa]:\d+:/.test(value)) {
     const properties = value.replace(/\\0|\0/g, ' ').matchAll(/(\w+)\\?";(?:i:(\d+)|s:\d+:\\?"([^"\\]*))/g);
     return [...properties].map(([, key = '', number, text]) => ({ [key]: number ?? text }));
   }
+  const encoding = /^(?:eyJ|W3si)/.test(value) ? 'base64' : /^7b22/i.test(value) ? 'hex' : 'utf8';
+  const text = Buffer.from(value, encoding).toString();
   try {
-    return /^\s*[[{"]/.test(value) ? JSON.parse(value) : value;
+    return /^\s*[[{"]/.test(text) ? JSON.parse(text) : value;
   } catch {
     return value;
   }

@@ -15,19 +15,32 @@ export interface Judgement {
   readonly stopsHalfway?: readonly string[];
 }
 
-/** With `isThorough`, the earlier commits that hold an id of a message are killed too. */
+export interface JudgeSettings extends KillSettings {
+  /** Returns how long a message may take. */
+  readonly waitFor: (pair: LearnedPair) => number;
+  /** The earlier commits that hold an id of a message are killed too. */
+  readonly isThorough: boolean;
+}
+
 export async function judgePairs(
   pairs: readonly LearnedPair[],
-  settings: KillSettings & { readonly isThorough: boolean },
+  settings: JudgeSettings,
 ): Promise<ReadonlyMap<LearnedPair, Judgement>> {
-  const main = pairs.map((pair) => ({ pair, point: pair.early ?? pair.anchor }));
+  const main = pairs.map((pair) => ({ pair, point: pair.early ?? pair.anchor, waitMs: settings.waitFor(pair) }));
   const outcomes = await tryProbes(main, settings);
-  const judgements = new Map(main.map((probe) => [probe.pair, judge(probe, outcomes.get(probe), settings)]));
+  const judgements = new Map(main.map((probe) => [probe.pair, judge(probe, outcomes.get(probe))]));
   // Where nothing sends a message again, nothing sends it twice.
-  const arriving = pairs.filter((pair) => judgements.get(pair)?.verdict === 'recovered');
+  const arriving = main.filter(({ pair }) => judgements.get(pair)?.verdict === 'recovered');
+  // A second copy takes about as long as the first did, but a job has to come back first.
+  const waitForCopy = (probe: Probe): number =>
+    probe.pair.publish.unit?.kind === 'job'
+      ? probe.waitMs
+      : Math.min(probe.waitMs, 3 * (outcomes.get(probe)?.arrivedAfterMs ?? 0) + 8_000);
   const further = [
-    ...arriving.map((pair) => ({ pair, point: pair.atPublish })),
-    ...(settings.isThorough ? arriving : []).flatMap((pair) => pair.halfway.map((point) => ({ pair, point }))),
+    ...arriving.map((probe) => ({ pair: probe.pair, point: probe.pair.atPublish, waitMs: waitForCopy(probe) })),
+    ...(settings.isThorough ? arriving : []).flatMap((probe) =>
+      probe.pair.halfway.map((point) => ({ ...probe, point })),
+    ),
   ];
   for (const [probe, outcome] of await tryProbes(further, settings)) {
     const known = judgements.get(probe.pair);
@@ -38,7 +51,7 @@ export async function judgePairs(
 
 export const toSeconds = (ms: number): string => `${Number((ms / 1_000).toFixed(1))} s`;
 
-function judge(probe: Probe, outcome: Aftermath | null | undefined, { waitFor }: KillSettings): Judgement {
+function judge(probe: Probe, outcome: Aftermath | null | undefined): Judgement {
   const { pair } = probe;
   const unknown = (reason: string): Judgement => ({ verdict: 'cannot-tell', reason });
   if (outcome == null)
@@ -61,7 +74,7 @@ function judge(probe: Probe, outcome: Aftermath | null | undefined, { waitFor }:
     const reason = `published ${arrivedAfterMs === 0 ? 'by the end of' : `${toSeconds(arrivedAfterMs)} after`} the restart`;
     return copies > 1 ? { verdict: 'doubled', reason: `${reason}, ${copies} times` } : { verdict: 'recovered', reason };
   }
-  const reason = `not published within ${toSeconds(waitFor(probe))} of the restart`;
+  const reason = `not published within ${toSeconds(probe.waitMs)} of the restart`;
   if (outcome.retry?.hasEnded === false) return unknown(`${reason}, but its job has not run again either`);
   if (pair.isGuess) return unknown(`${reason}, but a timer sends it, perhaps for another request`);
   if (pair.isStored && pair.anchor.step.isTest === true)

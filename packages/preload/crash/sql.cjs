@@ -16,7 +16,8 @@ const mysqlText = /'(?:[^'\\]+|\\[^])*(?:'|$)|-- .*|\/\*[^]*?\*\//g;
 /** Returns a statement with the writes that it may make. */
 function readStatement(text, parameters, isMysql) {
   const sql = String(text);
-  const targets = [...sql.replace(isMysql ? mysqlText : standardText, ' ').matchAll(target)];
+  const code = isBlock(sql) ? sql : sql.replace(isMysql ? mysqlText : standardText, ' ');
+  const targets = [...code.matchAll(target)];
   const shared = { sql, isMysql, origin: findOrigin(targets.length > 0), rows: [] };
   const writes = targets.map(([, insert, update, , table]) => ({
     ...shared,
@@ -24,8 +25,10 @@ function readStatement(text, parameters, isMysql) {
     table: table.replace(/["`]/g, ''),
     parameters: snapshot(parameters),
   }));
-  return { sql, writes, rows: shared.rows };
+  return { sql, writes, rows: shared.rows, settings: /\bset_config\(/i.test(code) ? snapshot(parameters) : null };
 }
+
+const isBlock = (sql) => /^\s*DO\s/i.test(sql);
 
 const statements = new WeakMap();
 const sessions = new WeakMap();
@@ -34,7 +37,7 @@ const sessions = new WeakMap();
 const readField = (client, field) => client[`_${field}` in client ? `_${field}` : field];
 
 function listenToPostgres(client) {
-  let [pending, columns, isRolledBack] = [[], [], false];
+  let [pending, columns, settings, isRolledBack] = [[], [], [], false];
   const active = () => statements.get(readField(client, 'activeQuery')) || { writes: [], rows: [] };
   const on = (event, listener) => client.connection.prependListener(event, listener);
   on('rowDescription', ({ fields }) => (columns = fields.map((field) => field.name)));
@@ -46,7 +49,11 @@ function listenToPostgres(client) {
   on('errorMessage', () => (isRolledBack = true));
   on('commandComplete', ({ text: tag }) => {
     isRolledBack = tag === 'ROLLBACK';
+    settings = active().settings || settings;
     if (/ [1-9]\d*$/.test(tag)) pending.push(...active().writes.splice(0));
+    // A block takes no parameters. Its values are in the settings that a statement before it has made.
+    if (tag === 'DO')
+      pending.push(...active().writes.map((write) => ({ ...write, sql: undefined, parameters: { ...settings } })));
   });
   on('readyForQuery', ({ status }) => {
     if (status !== 'I') return;

@@ -2,7 +2,6 @@ import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { invocation } from '../../core/invocation.js';
 import type { Write } from '../../crash/events.js';
-import type { Probe } from '../../crash/judge.js';
 import { record } from '../../crash/record.js';
 import { ObservedService, refuseHost } from '../../crash/service.js';
 import { judgePairs, toSeconds } from '../../crash/verdicts.js';
@@ -90,13 +89,13 @@ async function tryService(
     const recording = await record(service, { isOutbox, waitMs: waitOf(true) });
     const pairs = recording.pairs.filter((pair) => isTried(pair, service.scripts));
     const seen = `${count(recording.commits, 'commit')} and ${count(recording.publishes, 'message')}`;
-    out.note(`Recorded ${seen}, with ${count(pairs.length, 'pair')} to try.`);
+    out.note(`Saw ${seen}.${pairs.length > 0 ? ' A kill is named as: request or job → tables → message.' : ''}`);
     let kills = 0;
     const judgements = await judgePairs(pairs, {
       service,
       recording,
       isThorough: thorough === true,
-      waitFor: ({ pair }: Probe) => waitOf(pair.isStored),
+      waitFor: ({ isStored }) => waitOf(isStored),
       onKill({ pair, point: { step } }, isAlone) {
         const name = nameStep(pair, step.type === 'commit' ? step : pair.anchor.step);
         out.note(`Kill ${(kills += 1)}${isAlone ? ', alone' : ''}, behind the ${step.type}: ${name}`);

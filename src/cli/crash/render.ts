@@ -13,7 +13,8 @@ const words: Readonly<Record<Verdict, string>> = {
   'cannot-tell': 'cannot tell',
 };
 
-const maxListed = 10;
+const maxListed = 5;
+const passed = 'No kill has lost a message.';
 
 export function renderText(report: Report, style: TextStyle): string {
   const { results, notReached, blockedHosts } = report;
@@ -22,7 +23,6 @@ export function renderText(report: Report, style: TextStyle): string {
     .filter(({ own }) => own.length > 0);
   const rest = notReached.length - maxListed;
   const blocks = [
-    groups.flatMap(({ own }) => own.flatMap((result) => renderResult(result, style))),
     notReached.length === 0
       ? []
       : [
@@ -31,9 +31,10 @@ export function renderText(report: Report, style: TextStyle): string {
           ...(rest > 0 ? [`  and ${rest} more; --format json has all`] : []),
         ],
     blockedHosts.map((host) => printable(`Calls to '${host}' were blocked. To let them through: --allow-host ${host}`)),
+    groups.flatMap(({ own }) => own.flatMap((result) => renderResult(result, style))),
     [
       ...(groups.length === 0 ? [] : [`${groups.map(({ word, own }) => `${own.length} ${word}`).join(', ')}.`]),
-      ...explainNothing(report),
+      ...(explainNothing(report).length > 0 || results.some(isFault) ? explainNothing(report) : [passed]),
     ],
   ];
   return blocks

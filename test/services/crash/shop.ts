@@ -25,7 +25,7 @@ async function findFreePort() {
 }
 
 /** Serves each function of `handlers.js` under its name. The script calls these in turn. */
-export const serverFiles = (names, start = '') => ({
+export const serverFiles = (names, start = '', around = (call) => call) => ({
   'src/main.js': `const { createServer } = require('node:http');
 const { json } = require('node:stream/consumers');
 const handlers = require('./handlers');
@@ -33,7 +33,7 @@ async function main() {
   ${start}
   createServer(async (request, response) => {
     const { title } = await json(request);
-    await handlers[request.url.slice(1)](title);
+    await ${around('handlers[request.url.slice(1)](title)')};
     response.end();
   }).listen(process.env.PORT, '127.0.0.1');
 }
@@ -125,6 +125,7 @@ export function openShop({ orm, driver = 'pg', broker, ids }, { manual = undefin
     ...serverFiles(
       ['plain', 'patched', 'manual'],
       `const { db } = require('./db');\nconst { bus } = require('./bus');\n${start.join('\n')}\nrequire('./relay').poll();`,
+      stack.around,
     ),
     'src/db.js': `${stack.open}\nmodule.exports = { ${names} };`,
     'src/bus.js': `${bus.open}\nmodule.exports = { bus };`,
@@ -174,13 +175,14 @@ export function listVerdicts({ messages }) {
 
 export async function expectThreeVerdicts(stack, skip) {
   const shop = (await openShop(stack)) ?? skip();
-  await shop.rewrite(`patched${stack.flags ?? ''}`);
+  await shop.rewrite('patched');
 
   const { code, report, stdout, stderr } = await shop.crash();
 
   expect(listVerdicts(report), stdout + stderr).toEqual(['manual: arrives', 'patched: arrives', 'plain: lost']);
   expect(code).toBe(1);
+  expect(report.messages.find(({ unit }) => unit === 'POST /patched').tables).toEqual(['orders', 'outbox']);
   const named = report.messages.flatMap(({ handler, unit }) => (handler ? `${unit} ${handler.name}` : []));
-  expect(named).toEqual(expect.arrayContaining(['POST /plain plain', 'POST /patched patched']));
+  expect(named, stdout).toEqual(expect.arrayContaining(['POST /plain plain', 'POST /patched patched']));
   expect(stdout + stderr).not.toMatch(/secret|[\da-f]{8}-[\da-f]{4}/);
 }

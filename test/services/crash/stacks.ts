@@ -106,10 +106,11 @@ const Order = db.define('order', { id, title: DataTypes.STRING }, { timestamps: 
     open: `const { EntitySchema, MikroORM } = require('@mikro-orm/postgresql');
 const properties = { id: { type: 'number', primary: true }, title: { type: 'string' } };
 const Order = new EntitySchema({ name: 'Order', tableName: 'orders', properties });
-const db = new MikroORM({ entities: [Order], clientUrl: ${url}, allowGlobalContext: true });`,
+const db = new MikroORM({ entities: [Order], clientUrl: ${url} });`,
     create: (on) => `const order = { id: await ${on ?? 'db.em'}.insert(Order, ${values}) };`,
     note: `await tx.execute(${note});`,
     transact: inCallback('db.em.transactional'),
+    around: (call) => `require('@mikro-orm/core').RequestContext.create(require('./db').db.em, () => ${call})`,
   }),
   prisma: (isUuid, values, driver) => ({
     engine: onClient(driver),

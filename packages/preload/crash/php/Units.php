@@ -7,8 +7,8 @@ namespace Outboxify\Crash;
 /** Knows the request, job or command that is running. PHP runs one at a time. */
 final class Units
 {
-    /** Commands that loop until they are stopped: Messenger's worker, and relays. */
-    private const LOOP = '/^messenger:consume$|outbox|relay/';
+    /** Its units are its jobs. */
+    private const WORKER = '/^messenger:consume$|outbox|relay/';
 
     /** Whether the broker has delivered the current job before. */
     public static bool $isAgain = false;
@@ -22,7 +22,7 @@ final class Units
             $name = (string) $arguments[0]->getName();
             $work = static fn() => $method(...$arguments);
 
-            return preg_match(self::LOOP, $name) ? $work() : self::run('command', "command $name", $work);
+            return self::WORKER === $name ? $work() : self::run('command', "command $name", $work);
         });
         if ('cli' === \PHP_SAPI) {
             Events::write(['type' => 'run']);
