@@ -8,7 +8,7 @@ namespace Outboxify\Crash;
 final class Units
 {
     /** Its units are its jobs. */
-    private const WORKER = '/^messenger:consume$|outbox|relay/';
+    private const WORKER = 'messenger:consume';
 
     /** Whether the broker has delivered the current job before. */
     public static bool $isAgain = false;
