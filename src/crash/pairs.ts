@@ -117,7 +117,9 @@ function findPair(run: Run, sent: Sent, strength: Strength): Pair | null {
     const held = keepWrites(ties, (write) => !run.isOutbox(write) && (isData || !copies.includes(write)));
     return { commit, copies, ties, held };
   };
-  const isBefore = ({ at }: Commit): boolean => at <= publish.startedAt;
+  // A relay can find a row before the writer has the answer to its commit.
+  const isBefore = ({ at, unit, writes }: Commit): boolean =>
+    (unit?.id === publish.unit?.id ? at : (writes.at(-1)?.at ?? at)) <= publish.startedAt;
   const isFreeCopy = (each: Candidate): boolean =>
     isBefore(each.commit) && each.copies.some((write) => run.taken.get(write)?.has(listIds(each)) !== true);
   const own = listOwnCommits(run, publish).map(read);

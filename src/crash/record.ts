@@ -51,9 +51,12 @@ export async function record(service: ObservedService, { isOutbox, waitMs }: Rec
     await settle(service, again, 300);
     await service.kill(second.number);
   }
+  const pairs = combine(first.pairs, pair(again).pairs);
+  const places = new Set(pairs.map(namePlace));
   return {
-    ...first,
-    pairs: combine(first.pairs, pair(again).pairs),
+    pairs,
+    stranded: first.stranded,
+    untied: first.untied.filter((sent) => !places.has(namePlace(sent))),
     commits: events.filter(({ type }) => type === 'commit').length,
     publishes: events.flatMap((event) => (event.type === 'publish' ? event.messages : [])).length,
     scriptMs: endedAt - script.startedAt,

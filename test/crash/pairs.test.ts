@@ -63,6 +63,19 @@ test.each([
     ['orders+pending'],
   ],
   [
+    "a commit whose answer comes after the relay's publish",
+    [
+      { body: message, by: null },
+      {
+        writes: [
+          [...order, -2],
+          [...copy, -1],
+        ],
+      },
+    ],
+    ['orders+pending'],
+  ],
+  [
     'a write whose own JSON holds the message',
     [{ writes: [order] }, { writes: [['events', { data: message }], copy] }, { body: message }],
     ['events+pending'],
