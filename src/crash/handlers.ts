@@ -4,7 +4,7 @@ import type { Place } from '../core/place.js';
 import type { Locate } from '../workspace/source-maps.js';
 import type { Commit, Frame } from './events.js';
 import type { Sent } from './pairs.js';
-import { readMessage } from './values.js';
+import { readCommit, readMessage } from './values.js';
 
 /** A handler of the scan. */
 export interface Known extends Place {
@@ -14,6 +14,8 @@ export interface Known extends Place {
   readonly destinations: readonly string[];
   readonly jobs: readonly string[];
   readonly tables: readonly string[];
+  /** The types under which it stores events in our outbox. */
+  readonly storedTypes: readonly string[];
 }
 
 export interface Link<T> {
@@ -28,7 +30,7 @@ export interface Link<T> {
 export function createLinker<T extends Known>(
   all: readonly T[],
   locate: Locate,
-): (sent?: Sent, commit?: Commit) => Link<T> {
+): (sent?: Sent & { readonly isLastWrite?: boolean }, commit?: Commit) => Link<T> {
   const findInFrame = ({ site, caller }: Frame): readonly T[] => {
     const { file, line } = locate(site);
     const around = all.filter((each) => each.file === file && each.line <= line && line <= each.lastLine);
@@ -38,6 +40,7 @@ export function createLinker<T extends Known>(
     return named.length === 1 ? named : [];
   };
   return (sent, commit) => {
+    const isLastWrite = sent?.isLastWrite !== false;
     const [publishing = [], writing = []] = [sent?.publish, commit].map((step) => step?.stack.flatMap(findInFrame));
     const parts = sent === undefined ? [] : readMessage(sent.message).label.split('/');
     const sends = ({ destinations, jobs }: T): boolean =>
@@ -45,18 +48,26 @@ export function createLinker<T extends Known>(
       (jobs.length === 0 || parts.length === 1 || jobs.some((job) => parts.includes(job)));
     const writes = ({ tables }: T): boolean =>
       commit?.writes.some(({ table }) => tables.some((each) => toEntity(each) === toEntity(table))) === true;
-    const byNames = all.filter((each) => sends(each) && writes(each));
+    const stores = ({ storedTypes }: T): boolean =>
+      commit !== undefined && storedTypes.some((type) => readCommit(commit).byValue.has(type));
+    // A scope runs the write and the publish from stacks of its own.
+    const byNames = all.filter((each) => sends(each) && (each.tables.length > 0 ? writes(each) : stores(each)));
+    const [publisher] = publishing;
+    // If another write follows, the commit can be that of a caller, or of what has emitted an event to the publisher.
+    const isCallers = publisher !== undefined && !isLastWrite && !writes(publisher);
+    const byWrite = (): T | undefined => writing[0] ?? findOnly(all.filter(writes));
     const handler =
       publishing.find((each) => writing.includes(each)) ??
-      publishing[0] ??
+      (isCallers ? byWrite() : publisher) ??
       writing.find((each) => sent === undefined || each.destinations.length === 0 || sends(each)) ??
-      (byNames.length === 1 ? byNames[0] : undefined) ??
+      findOnly(byNames) ??
       null;
     const reached = [...new Set([...publishing, ...(handler === null ? [] : [handler])])];
     return { handler, hasWritten: handler !== null && writing.includes(handler), reached };
   };
 }
 
+const findOnly = <T>(all: readonly T[]): T | undefined => (all.length === 1 ? all[0] : undefined);
 const toStem = (file: string): string => path.posix.parse(file).name;
 const toMethod = (name: string, separator = '.'): string =>
   name

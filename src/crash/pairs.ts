@@ -26,7 +26,7 @@ export interface Pair extends Sent {
   readonly atPublish: KillPoint;
   /** The earlier commits that hold an id. */
   readonly halfway: readonly KillPoint[];
-  /** Something stores the message, so a recovery can be expected. */
+  /** Something has stored the message by the time of the anchor, so a recovery can be expected. */
   readonly isStored: boolean;
   /** No other write follows the anchor before the message is published or stored. */
   readonly isLastWrite: boolean;
@@ -191,7 +191,9 @@ function toPair(
     early: commit.at > promisedAt ? early : null,
     atPublish,
     halfway: holders.filter((each) => each.commit.at < commit.at).map((each) => toPoint(each.commit, each.held)),
-    isStored: copy !== undefined || within.some((each) => each.commit.writes.some(run.isOutbox)),
+    isStored: within.some(
+      (each) => each.commit.at <= commit.at && (each.commit === copy?.commit || each.commit.writes.some(run.isOutbox)),
+    ),
     isLastWrite: between.every((each) => each.commit.writes.every(run.isOutbox)),
     isGuess: copy === undefined && publish.unit === undefined && commit.unit !== undefined,
   };

@@ -20,6 +20,8 @@ function crash(files, flags = []) {
   return { cwd, args, env, run: () => outboxify(args, { cwd, env }) };
 }
 
+const listScratch = ({ TMPDIR }) => readdirSync(TMPDIR).filter((name) => name.startsWith('outboxify'));
+
 function isListening(cwd, name) {
   const socket = connect(Number(readFileSync(path.join(cwd, `${name}.port`), 'utf8')), '127.0.0.1');
   return once(socket, 'connect').then(
@@ -72,7 +74,7 @@ require('net').connect({ port: 1, host: 'named.invalid', lookup() {} });`;
   expect(stdout).toMatch(/Calls to 'api.invalid' were blocked[^]*Nothing was proved[^]*no commit[^]*no publish/);
   expect(code).toBe(1);
   expect(await isListening(cwd, 'app')).toBe(false);
-  expect(readdirSync(env.TMPDIR)).toEqual([]);
+  expect(listScratch(env)).toEqual([]);
 });
 
 test.concurrent('waits for a service that pauses between its first connection and its port', async () => {
@@ -97,9 +99,11 @@ test.concurrent.each(['SIGINT', 'SIGKILL'])('leaves no process and no data behin
   await vi.waitUntil(() => names.every((name) => existsSync(path.join(cwd, `${name}.port`))), 120_000);
   await vi.waitFor(async () => expect(await listAlive()).toEqual([true, true, true]), 60_000);
 
+  expect(listScratch(env)).toHaveLength(1);
+
   tool.kill(signal);
 
   expect(await once(tool, 'exit')).toEqual(signal === 'SIGINT' ? [130, null] : [null, signal]);
   await vi.waitFor(async () => expect(await listAlive()).toEqual([false, false, false]), 60_000);
-  await vi.waitFor(() => expect(readdirSync(env.TMPDIR)).toEqual([]), 60_000);
+  await vi.waitFor(() => expect(listScratch(env)).toEqual([]), 60_000);
 });

@@ -49,8 +49,10 @@ function watchLibraries() {
     offer(Object.getPrototypeOf(this));
     return proceed();
   });
-  onRequire((_request, exports) => {
+  onRequire((request, exports) => {
     if (typeof exports === 'function') offer(exports.prototype);
+    // MQTT.js copies an emitter's methods, and never calls its constructor.
+    if (/(?:^|\/)mqtt$/.test(request)) offer(Object(Object(exports).MqttClient).prototype);
   });
 }
 

@@ -121,13 +121,14 @@ function listHandlers(
   const functions = [...result.findings, ...result.safe].flatMap(({ handler }) => handler ?? []);
   const ends = new Map(functions.map(({ file, line, span }) => [`${file}:${line}`, span.end]));
   return facts.handlers.map((state) => {
-    const { file, line, name, events, findings } = state;
+    const { file, line, name, events, findings, storedTypes } = state;
     const publishes = findings.map(({ publish }) => publish);
     return {
       state,
       file,
       line,
       name,
+      storedTypes,
       lastLine: lineIn(workspace.read(file) ?? '', ends.get(`${file}:${line}`) ?? 0),
       destinations: [...events, ...publishes.flatMap(({ destination }) => destination ?? [])],
       jobs: publishes.flatMap(({ jobs = [] }) => jobs).filter((job) => job !== UNNAMED_JOB),

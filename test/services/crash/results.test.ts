@@ -24,7 +24,7 @@ test('a kill outranks the stated protection, until the code changes', async ({ s
   expect(failed.stdout).toContain("A kill has disproved the protection of 'patched'");
   expect(failed.code).toBe(1);
   expect((await shop.run(['status'])).stdout).toMatch(/not protected, as a kill has shown\s+proof: FAILS IN A CRASH/);
-  await shop.run(['plan', '--write']);
+  await shop.run(['plan']);
   expect(shop.read('OUTBOX-MIGRATION.md')).toMatch(/a kill has disproved[^]*FAILS IN A CRASH/);
   await shop.run(['rewrite', 'patched', '--commit', '--allow-dirty']);
   expect(git('log', '-1', '--format=%B')).toContain('FAILS IN A CRASH');
