@@ -16,7 +16,7 @@ test('the demo stops its services when it is interrupted', { timeout: demoTimeou
 test.each([
   ['relay-never-publishes', 'emil: payment lost'],
   ['inbox-never-refuses', 'dora: payment 2 times'],
-  ['no-recovery', 'cleo, before any relay: payment lost'],
+  ['no-recovery', 'outboxify crash, before any relay: order.placed lost'],
 ])('the demo fails with --break %s', { timeout: demoTimeoutMs }, async (name, fault) => {
   const { code, output } = await runDemo(['--break', name]);
   expect(output).toContain(fault);

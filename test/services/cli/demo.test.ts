@@ -8,7 +8,9 @@ test(
   async () => {
     const { code, output } = await runDemo([], '4. The optional second half');
     expect(output).toContain('order.placed is gone');
-    expect(output).toContain("the service has sent the event itself, and logged: outbox: recovered 'order.placed'");
+    expect(output).toMatch(/│ lost +POST \/orders → orders, order_lines → order\.placed\n.* OrdersService\.place /);
+    expect(output).toMatch(/│ (?:recovered|doubled) +POST \/orders → .* → order\.placed\n.* OrdersService\.place /);
+    expect(output).toContain('the service has sent the event itself after the kill');
     expect(output).toMatch(
       /has sent the event after the outage, and logged: outbox: messages for .* wait in the outbox/,
     );
