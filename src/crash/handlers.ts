@@ -30,11 +30,12 @@ export interface Link<T> {
 export function createLinker<T extends Known>(
   all: readonly T[],
   locate: Locate,
+  isSource: (file: string) => boolean,
 ): (sent?: Sent & { readonly isLastWrite?: boolean }, commit?: Commit) => Link<T> {
   const findInFrame = ({ site, caller }: Frame): readonly T[] => {
     const { file, line } = locate(site);
     const around = all.filter((each) => each.file === file && each.line <= line && line <= each.lastLine);
-    if (around.length > 0 || all.some((each) => each.file === file)) return around.toSorted((a, b) => b.line - a.line);
+    if (isSource(file)) return around.toSorted((a, b) => b.line - a.line);
     // Compiled code without a source map keeps the names of its file and function.
     const named = all.filter((each) => toStem(each.file) === toStem(file) && toMethod(each.name) === toMethod(caller));
     return named.length === 1 ? named : [];

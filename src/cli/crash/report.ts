@@ -13,6 +13,7 @@ import type { HandlerState } from '../../plan/handlers.js';
 import { createLocator } from '../../workspace/source-maps.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
+import { createSourceTest } from '../prove/subjects.js';
 import type { ReadProject } from '../facts.js';
 
 export interface Result extends Judgement {
@@ -59,7 +60,7 @@ export function createReporter(
   script: readonly string[],
 ): Reporter {
   const known = listHandlers(workspace, project);
-  const link = createLinker(known, createLocator(cwd));
+  const link = createLinker(known, createLocator(cwd), createSourceTest(workspace));
   const scriptFiles = script.flatMap((word) => word.split(/\s+/)).map((word) => path.resolve(cwd, word));
   const isTried: Reporter['isTried'] = (sent, scripts) =>
     !scripts.has(sent.publish.launch) ||

@@ -87,7 +87,7 @@ export function createMatcher(
   locate: Locate,
 ): (record: TraceRecord) => Subject {
   const known = new Map<string, Subject>();
-  const sources = new Set(workspace.files());
+  const isSource = createSourceTest(workspace);
   return (record) =>
     known.getOrInsertComputed(`${record.site} ${record.caller}`, () => {
       const place = locate(record.site);
@@ -102,7 +102,12 @@ export function createMatcher(
         isExplicit: false,
         hasEvent: false,
       };
-      const isSource = sources.has(place.file) && !/(?:^|\/)(?:dist|build|out)\//.test(place.file);
-      return matchRecord(all, record, place, isSource) ?? known.getOrInsertComputed(name, () => other);
+      return matchRecord(all, record, place, isSource(place.file)) ?? known.getOrInsertComputed(name, () => other);
     });
+}
+
+/** Returns what tells a source file of the project from a compiled one. */
+export function createSourceTest(workspace: Workspace): (file: string) => boolean {
+  const files = new Set(workspace.files());
+  return (file) => files.has(file) && !/(?:^|\/)(?:dist|build|out)\//.test(file);
 }
