@@ -7,10 +7,10 @@ const { bindToUnit, findOrigin } = require('./units.cjs');
 const maxRows = 200;
 const name = '(?:"[^"]+"|`[^`]+`|\\w+)';
 const target = new RegExp(
-  `(?<!(?:FOR|KEY|DO|ON|THEN)\\s+)\\b(?:(INSERT|REPLACE|MERGE)\\s+(?:IGNORE\\s+)?INTO|(UPDATE)|(DELETE)\\s+FROM)\\s+(?:ONLY\\s+|IGNORE\\s+)?(?:${name}\\.)*(${name})`,
+  `(?<!\\b(?:FOR|KEY|DO|ON|THEN)\\s+)\\b(?:(INSERT|REPLACE|MERGE)\\s+(?:IGNORE\\s+)?INTO|(UPDATE)|(DELETE)\\s+FROM)\\s+(?:ONLY\\s+|IGNORE\\s+)?(?:${name}\\.)*(${name})`,
   'gi',
 );
-const standardText = /\bE'(?:[^'\\]+|\\[^])*'|'[^']*'|--.*|\/\*[^]*?\*\//g;
+const standardText = /\bE'(?:[^'\\]+|\\[^])*'?|'[^']*'|--.*|\/\*[^]*?\*\//g;
 const mysqlText = /'(?:[^'\\]+|\\[^])*(?:'|$)|-- .*|\/\*[^]*?\*\//g;
 
 /** Returns a statement with the writes that it may make. */
