@@ -27,18 +27,24 @@ export interface Link<T> {
   readonly reached: readonly T[];
 }
 
+interface Files {
+  readonly locate: Locate;
+  readonly isSource: (file: string) => boolean;
+  readonly read: (file: string) => string | null;
+}
+
 export function createLinker<T extends Known>(
   all: readonly T[],
-  locate: Locate,
-  isSource: (file: string) => boolean,
+  { locate, isSource, read }: Files,
 ): (sent?: Sent & { readonly isLastWrite?: boolean }, commit?: Commit) => Link<T> {
   const findInFrame = ({ site, caller }: Frame): readonly T[] => {
-    const { file, line } = locate(site);
+    const { file, line, loaded } = locate(site);
     const around = all.filter((each) => each.file === file && each.line <= line && line <= each.lastLine);
     if (isSource(file)) return around.toSorted((a, b) => b.line - a.line);
     // Compiled code without a source map keeps the names of its file and function.
-    const named = all.filter((each) => toStem(each.file) === toStem(file) && toMethod(each.name) === toMethod(caller));
-    return named.length === 1 ? named : [];
+    const inFile = all.filter((each) => toStem(each.file) === toStem(file));
+    const names = inFile.length === 0 ? [] : [toMethod(caller), ...listEnclosingNames(read(loaded) ?? '', line)];
+    return names.flatMap((name) => findOnly(inFile.filter((each) => toMethod(each.name) === name)) ?? []);
   };
   return (sent, commit) => {
     const isLastWrite = sent?.isLastWrite !== false;
@@ -66,6 +72,17 @@ export function createLinker<T extends Known>(
     const reached = [...new Set([...publishing, ...(handler === null ? [] : [handler])])];
     return { handler, hasWritten: handler !== null && writing.includes(handler), reached };
   };
+}
+
+/** A callback has no name, so this returns those that the less indented lines above it declare. */
+function listEnclosingNames(code: string, line: number): readonly string[] {
+  const declaration = /^\s*(?:(?:export|static|async|function|const) )*([\w$]+)(?:\(.*\{$| = (?:async )?\()/;
+  let indent = Infinity;
+  return code
+    .split('\n', line)
+    .toReversed()
+    .filter((text) => /\S/.test(text) && text.search(/\S/) < indent && (indent = text.search(/\S/)) >= 0)
+    .flatMap((text) => declaration.exec(text.trimEnd())?.[1] ?? []);
 }
 
 const findOnly = <T>(all: readonly T[]): T | undefined => (all.length === 1 ? all[0] : undefined);

@@ -50,13 +50,16 @@ export function readAftermath({ pair, point }: Probe, kill: Kill, all: readonly 
     .flatMap((publish) => publish.messages.map((message) => ({ publish, message })))
     .filter(({ message }) => readMessage(message).label === label);
   const killed = sent.find(({ publish }) => publish === step);
-  const ids = readIds(point, step, killed?.message);
+  // A relay's own commit has no id of the message, which the request's commit in that run has.
+  const source = point === pair.removal ? findStep(pair.anchor, events) : step;
+  const ids = source === undefined ? [] : readIds(point, source, killed?.message);
   const retries = findRetries(step, events);
   const isRetry = ({ publish }: Sent): boolean => retries.some(({ unit }) => unit.id === publish.unit?.id);
   // A relay in another process can be quicker than the answer to the commit.
-  const since = step.type === 'commit' ? (step.writes.at(-1)?.at ?? step.at) : step.at;
+  const since = source?.type === 'commit' ? (source.writes.at(-1)?.at ?? source.at) : step.at;
   const isAfter = ({ publish }: Sent): boolean =>
-    publish.startedAt >= (publish.launch === step.launch ? step.at : since);
+    publish.startedAt >=
+    (source === step && publish.unit !== undefined && publish.launch === step.launch ? step.at : since);
   const earlier = new Set(sent.filter((each) => !isAfter(each) && each !== killed).flatMap(listOwnIds));
   const found = sent
     .filter((each) => each !== killed && isAfter(each) && hasIds(each.message, ids))
@@ -76,6 +79,10 @@ export function readAftermath({ pair, point }: Probe, kill: Kill, all: readonly 
     retry: step.unit?.kind === 'job' ? retry : null,
     hasCommitted: events.some((event) => event.type === 'commit' && isAnnounced(event, pair, ids)),
   };
+}
+
+function findStep({ step, nth }: KillPoint, events: readonly CrashEvent[]): Commit | undefined {
+  return events.filter((event) => event.type === 'commit').filter(({ key }) => key === step.key)[nth - 1];
 }
 
 function readIds({ ties }: KillPoint, step: Commit | Publish, message: Message | undefined): Ids {

@@ -24,6 +24,8 @@ export interface Pair extends Sent {
   /** Set if the message is published or stored before that commit. A kill there tries for a phantom. */
   readonly early: KillPoint | null;
   readonly atPublish: KillPoint;
+  /** A relay's commit that deletes from the table of the stored copy before the publish. Its ties are the anchor's. */
+  readonly removal: KillPoint | null;
   /** The earlier commits that hold an id. */
   readonly halfway: readonly KillPoint[];
   /** Something has stored the message by the time of the anchor, so a recovery can be expected. */
@@ -183,6 +185,11 @@ function toPair(
   const { commit } = anchor;
   const atPublish = toPoint(publish, ties);
   const between = within.filter((each) => commit.at < each.commit.at && each.commit.at <= promisedAt);
+  const isRemoval = ({ verb, table }: Write): boolean => verb === 'DELETE' && table === fresh?.table;
+  const removal = run.commits.findLast(
+    ({ at, launch, writes }) =>
+      promisedAt < at && at < publish.startedAt && launch === publish.launch && writes.some(isRemoval),
+  );
   const early = copy === undefined ? atPublish : toPoint(copy.commit, copy.ties);
   return {
     ...sent,
@@ -190,10 +197,9 @@ function toPair(
     anchor: toPoint(commit, anchor.held.length > 0 ? anchor.held : ties),
     early: commit.at > promisedAt ? early : null,
     atPublish,
+    removal: removal === undefined ? null : toPoint(removal, ties),
     halfway: holders.filter((each) => each.commit.at < commit.at).map((each) => toPoint(each.commit, each.held)),
-    isStored: within.some(
-      (each) => each.commit.at <= commit.at && (each.commit === copy?.commit || each.commit.writes.some(run.isOutbox)),
-    ),
+    isStored: (copy !== undefined && copy.commit.at <= commit.at) || commit.writes.some(run.isOutbox),
     isLastWrite: between.every((each) => each.commit.writes.every(run.isOutbox)),
     isGuess: copy === undefined && publish.unit === undefined && commit.unit !== undefined,
   };

@@ -38,13 +38,15 @@ export async function judgePairs(
       : Math.min(probe.waitMs, 3 * (outcomes.get(probe)?.arrivedAfterMs ?? 0) + 8_000);
   const further = [
     ...arriving.map((probe) => ({ pair: probe.pair, point: probe.pair.atPublish, waitMs: waitForCopy(probe) })),
+    ...arriving.flatMap((probe) => (probe.pair.removal === null ? [] : { ...probe, point: probe.pair.removal })),
     ...(settings.isThorough ? arriving : []).flatMap((probe) =>
       probe.pair.halfway.map((point) => ({ ...probe, point })),
     ),
   ];
   for (const [probe, outcome] of await tryProbes(further, settings)) {
     const known = judgements.get(probe.pair);
-    if (known !== undefined && outcome?.hasIds === true) judgements.set(probe.pair, amend(known, probe, outcome));
+    if (known !== undefined && known.verdict !== 'lost' && outcome?.hasIds === true)
+      judgements.set(probe.pair, amend(known, probe, outcome));
   }
   return judgements;
 }
@@ -82,7 +84,12 @@ function judge(probe: Probe, outcome: Aftermath | null | undefined): Judgement {
   return { verdict: 'lost', reason };
 }
 
-function amend(known: Judgement, { point: { step } }: Probe, outcome: Aftermath): Judgement {
+function amend(known: Judgement, { pair, point, waitMs }: Probe, outcome: Aftermath): Judgement {
+  const { step } = point;
+  if (point === pair.removal) {
+    const reason = `its relay deletes the row first, and a kill there left it unpublished for ${toSeconds(waitMs)}`;
+    return outcome.arrivedAfterMs === null ? { verdict: 'lost', reason } : known;
+  }
   if (step.type === 'commit') {
     const tables = [...new Set(step.writes.map(({ table }) => table))].join(', ');
     return outcome.arrivedAfterMs === null

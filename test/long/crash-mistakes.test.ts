@@ -7,7 +7,7 @@ import { listVerdicts, openShop } from '../services/crash/shop.js';
 
 function edit(shop, pattern, replacement) {
   const files = readdirSync(path.join(shop.cwd, 'src')).filter((name) => name.endsWith('.js'));
-  const file = `src/${files.find((name) => pattern.test(shop.read(`src/${name}`))) ?? expect.unreachable(`no ${pattern}`)}`;
+  const file = `src/${files.find((name) => shop.read(`src/${name}`).match(pattern)) ?? expect.unreachable(`no ${pattern}`)}`;
   writeFileSync(path.join(shop.cwd, file), shop.read(file).replace(pattern, replacement));
 }
 
@@ -23,7 +23,7 @@ const mistakes = {
   },
   'a row that commits before its write': {
     named: 'manual: phantom',
-    manual: ({ transact, create, message, note }) => transact(`${create('tx')}\n${message}\n${transact(note)}`),
+    manual: ({ transact, create, message, note }) => transact(`${create('tx')}\n${message}\n{\n${transact(note)}\n}`),
   },
   'a send before the commit': {
     named: 'manual: phantom',
@@ -32,6 +32,11 @@ const mistakes = {
   'a relay that is never started': {
     named: 'manual: lost',
     relay: (text) => `${text}\nexports.poll = () => {};`,
+    // Where nothing is ever published, only its table's name shows that a row is a message.
+    async afterPatch(shop) {
+      await shop.database.query('ALTER TABLE pending_events RENAME TO outbox_events');
+      for (let files = 0; files < 2; files += 1) edit(shop, /pending_events/g, 'outbox_events');
+    },
   },
   'a relay that only a request wakes': {
     named: 'manual: lost',
@@ -52,7 +57,7 @@ const mistakes = {
   },
   'a missing client for recovery': {
     named: 'patched: lost',
-    afterPatch: (shop) => edit(shop, /\brecoverWith\((?=[\w[(])/g, '((client) => client)('),
+    afterPatch: (shop) => edit(shop, /^recoverWith\(.*/m, ''),
   },
   'a patched write off its transaction': {
     named: 'patched: lost',
@@ -87,7 +92,7 @@ test.for(draw(Number(process.env['OUTBOXIFY_TEST_SEEDS'] ?? 1)))(
     const { named, afterPatch, env } = mistakes[kind];
     const shop = (await openShop(stack, mistakes[kind])) ?? skip();
     await shop.rewrite('patched');
-    afterPatch?.(shop);
+    await afterPatch?.(shop);
     writeFileSync(path.join(shop.cwd, 'requests.mjs'), shop.read('requests.mjs').replace('"plain",', ''));
 
     const { code, report, stdout, stderr } = await shop.crash(['--wait', '10'], env);

@@ -60,7 +60,11 @@ export function createReporter(
   script: readonly string[],
 ): Reporter {
   const known = listHandlers(workspace, project);
-  const link = createLinker(known, createLocator(cwd), createSourceTest(workspace));
+  const link = createLinker(known, {
+    locate: createLocator(cwd),
+    isSource: createSourceTest(workspace),
+    read: (file) => workspace.read(file),
+  });
   const scriptFiles = script.flatMap((word) => word.split(/\s+/)).map((word) => path.resolve(cwd, word));
   const isTried: Reporter['isTried'] = (sent, scripts) =>
     !scripts.has(sent.publish.launch) ||
