@@ -3,7 +3,7 @@ import type { Commit, CrashEvent, Message, Publish, UnitEvent } from './events.j
 import type { KillPoint, Sent } from './pairs.js';
 import type { LearnedPair } from './record.js';
 import { isOwnId } from './ties.js';
-import { isLongId, readCommit, readMessage } from './values.js';
+import { isLongId, readCommit, readMessage, toEntry } from './values.js';
 
 /** One question to a kill. */
 export interface Probe {
@@ -69,12 +69,14 @@ export function readAftermath({ pair, point }: Probe, kill: Kill, all: readonly 
   // With fixed ids, each later run publishes the same message.
   const counted = found.filter((each) => pair.hasNewIds || isCertain(each));
   const [first] = counted;
+  // One commit may be announced to several receivers, with the same ids.
+  const equals = Map.groupBy([...(killed === undefined ? [] : [killed]), ...counted], describeBody);
   const ended = new Set(events.flatMap((event) => (event.type === 'end' ? event.unit.id : [])));
   const retry = { hasEnded: retries.some(({ unit }) => ended.has(unit.id)), hasPublished: sent.some(isRetry) };
   return {
     hasIds: ids.length > 0 && ids.every(({ values }) => values.size > 0),
     arrivedAfterMs: first === undefined ? null : Math.max(0, first.publish.at - restartedAt),
-    copies: countCopies([...(killed === undefined ? [] : [killed]), ...counted], events),
+    copies: Math.max(0, ...equals.values().map((each) => countCopies(each, events))),
     isDoubtful: found[0] !== undefined && !isCertain(found[0]),
     retry: step.unit?.kind === 'job' ? retry : null,
     hasCommitted: events.some((event) => event.type === 'commit' && isAnnounced(event, pair, ids)),
@@ -103,18 +105,18 @@ function hasIds(message: Message, ids: Ids): boolean {
 }
 
 /** These tell a second copy of an earlier message about the same row from the message itself. */
-function listOwnIds({ message }: Sent): readonly string[] {
-  const { leaves, body } = readMessage(message);
-  const own = leaves.filter(isOwnId).map(({ value }) => value);
-  return own.length === 0
-    ? []
-    : [
-        [...new Set(own)].sort().join() +
-          body
-            .map(({ value }) => value)
-            .sort()
-            .join(),
-      ];
+function listOwnIds(sent: Sent): readonly string[] {
+  const own = new Set(
+    readMessage(sent.message)
+      .leaves.filter(isOwnId)
+      .map(({ value }) => value),
+  );
+  return own.size === 0 ? [] : [`${[...own].sort().join()} ${describeBody(sent)}`];
+}
+
+/** A stored copy may have its fields in another order. */
+function describeBody({ message }: Sent): string {
+  return readMessage(message).body.map(toEntry).sort().join();
 }
 
 /** Whether a process has had no request or job that could have woken it. */

@@ -32,7 +32,7 @@ export interface Pair extends Sent {
   readonly isStored: boolean;
   /** No other write follows the anchor before the message is published or stored. */
   readonly isLastWrite: boolean;
-  /** Only ids link the two: the publish belongs to no request or job, and nothing has stored the message. */
+  /** Only ids link the two: a timer or a sweep has published it, and nothing has stored the message. */
   readonly isGuess: boolean;
 }
 
@@ -40,8 +40,8 @@ export interface Pairing {
   readonly pairs: readonly Pair[];
   /** One for each place that has published without a pair. */
   readonly untied: readonly Sent[];
-  /** The commits that have put a row into an outbox, which nothing has published or touched. */
-  readonly stranded: readonly Commit[];
+  /** The commits that have put a row into an outbox, which nothing has published. `isTouched`: a relay may have taken it. */
+  readonly stranded: readonly { readonly commit: Commit; readonly isTouched: boolean }[];
 }
 
 interface Run {
@@ -78,7 +78,7 @@ export function pairUp(events: readonly CrashEvent[], isOutbox: (write: Write) =
   return {
     pairs: firstOfEach(found, ({ id }) => id),
     untied: [...places].flatMap(([place, sent]) => (tiedPlaces.has(place) ? [] : sent.slice(0, 1))),
-    stranded: firstOfEach(findStranded(run, publishes), ({ key }) => key),
+    stranded: findStranded(run, publishes),
   };
 }
 
@@ -133,8 +133,12 @@ function findPair(run: Run, sent: Sent, strength: Strength): Pair | null {
   const around = ({ commit }: Candidate): readonly Candidate[] => listOwnCommits(run, commit).map(read);
   const copy = earlier.find((each) => isFreeCopy(each) && each.copies.some(({ verb }) => verb === 'INSERT'));
   if (copy !== undefined) return toPair(run, sent, { within: around(copy), copy });
-  if (publish.unit !== undefined) return toPair(run, sent, { within: own });
-  // A timer has published it, which either sweeps what a request has left, or has written by itself.
+  const creating = own.filter(createsRow);
+  if (publish.unit !== undefined && creating.length > 0) return toPair(run, sent, { within: creating });
+  // A write after the publish, about a row that exists, is as likely a note of the send as its cause. A sweep makes one.
+  const isSweep = publish.unit?.kind === 'job' && own.some(({ held }) => held.length > 0);
+  if (publish.unit !== undefined && !isSweep) return null;
+  // A timer either sweeps what a request has left, or has written by itself.
   const holders = earlier.filter(({ held }) => held.length > 0);
   const source = holders.findLast(({ commit }) => commit.unit !== undefined) ?? holders.at(-1);
   return source === undefined ? null : toPair(run, sent, { within: [source] });
@@ -153,6 +157,12 @@ function listOwnCommits(run: Run, { unit, launch }: Commit | Publish): readonly 
 
 function isWrittenBefore({ held }: Candidate, time: number): boolean {
   return held.some(({ slots }) => slots.some(({ write }) => write.at <= time));
+}
+
+function createsRow({ held }: Candidate): boolean {
+  return held.some(({ slots }) =>
+    slots.some(({ key, write }) => write.verb === 'INSERT' && /^(?:_?id|uuid)$/.test(key)),
+  );
 }
 
 function listIds({ copies, ties }: Candidate): string {
@@ -201,7 +211,7 @@ function toPair(
     halfway: holders.filter((each) => each.commit.at < commit.at).map((each) => toPoint(each.commit, each.held)),
     isStored: (copy !== undefined && copy.commit.at <= commit.at) || commit.writes.some(run.isOutbox),
     isLastWrite: between.every((each) => each.commit.writes.every(run.isOutbox)),
-    isGuess: copy === undefined && publish.unit === undefined && commit.unit !== undefined,
+    isGuess: copy === undefined && commit.unit !== undefined && commit.unit.id !== publish.unit?.id,
   };
 }
 
@@ -209,7 +219,7 @@ function isSameCommit(one: Candidate | undefined, other: Candidate | undefined):
   return one !== undefined && one.commit === other?.commit;
 }
 
-function findStranded({ commits, isOutbox, taken }: Run, publishes: readonly Publish[]): readonly Commit[] {
+function findStranded({ commits, isOutbox, taken }: Run, publishes: readonly Publish[]): Pairing['stranded'] {
   const publishing = new Set(publishes.flatMap(({ unit }) => unit?.id ?? []));
   const explained = new Set(
     commits.filter(({ writes }) => writes.some((write) => taken.has(write))).map(({ key }) => key),
@@ -217,8 +227,9 @@ function findStranded({ commits, isOutbox, taken }: Run, publishes: readonly Pub
   const isStore = (write: Write): boolean => write.verb === 'INSERT' && isOutbox(write);
   const lastTouch =
     commits.findLast(({ writes }) => writes.some((write) => isOutbox(write) && !isStore(write)))?.at ?? -Infinity;
-  return commits.filter(
-    ({ unit, writes, key, at }) =>
-      unit !== undefined && writes.some(isStore) && !publishing.has(unit.id) && !explained.has(key) && at > lastTouch,
+  const unsent = commits.filter(
+    ({ unit, writes, key }) =>
+      unit !== undefined && writes.some(isStore) && !publishing.has(unit.id) && !explained.has(key),
   );
+  return firstOfEach(unsent, ({ key }) => key).map((commit) => ({ commit, isTouched: commit.at < lastTouch }));
 }

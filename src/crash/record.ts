@@ -31,11 +31,9 @@ export async function record(service: ObservedService, { isOutbox, waitMs }: Rec
   const endedAt = now();
   const pair = (start: number): Pairing => pairUp(service.events.slice(start), isOutbox);
   await settle(service, from, hasSilentUnit(service.events.slice(from)) ? 5_000 : 1_500);
-  if (pair(from).stranded.length > 0) {
-    await service.until(
-      onNewEvents(service, () => pair(from).stranded.length === 0),
-      waitMs,
-    );
+  const isDrained = (): boolean => pair(from).stranded.every(({ isTouched }) => isTouched);
+  if (!isDrained()) {
+    await service.until(onNewEvents(service, isDrained), waitMs);
     await settle(service, from, 1_500);
   }
   const first = pair(from);

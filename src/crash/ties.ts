@@ -13,6 +13,9 @@ export type Strength = 'named' | 'likely';
 
 const idSuffix = /(?:^|_|-)(?:id|ID|uuid)s?$|(?<=[a-z])(?:Id|ID|Uuid)s?$/;
 
+/** Such an id belongs to the request, so a sweep that repeats the message has another. */
+const tracingKey = /^(?:x-)?(?:correlation|causation|trace|span)[-_]?id$|^traceparent$/i;
+
 /** The id of the message itself. It may be added when the message is sent. */
 export function isOwnId({ key, value }: Leaf): boolean {
   return /^(?:x-)?(?:event|message|job)[-_]?id$/i.test(key) && isLongId(value);
@@ -22,7 +25,8 @@ export function findTies(commit: Commit, message: Message, strength: Strength): 
   const { byValue } = readCommit(commit);
   const fits = strength === 'named' ? isNamedAlike : isLikely;
   return readMessage(message)
-    .leaves.map((leaf) => ({ leaf, slots: (byValue.get(leaf.value) ?? []).filter((slot) => fits(leaf, slot)) }))
+    .leaves.filter(({ key }) => !tracingKey.test(key))
+    .map((leaf) => ({ leaf, slots: (byValue.get(leaf.value) ?? []).filter((slot) => fits(leaf, slot)) }))
     .filter(({ slots }) => slots.length > 0);
 }
 

@@ -48,6 +48,11 @@ export async function judgePairs(
     if (known !== undefined && known.verdict !== 'lost' && outcome?.hasIds === true)
       judgements.set(probe.pair, amend(known, probe, outcome));
   }
+  for (const { pair } of settings.isThorough ? [] : arriving) {
+    const known = judgements.get(pair);
+    if (known !== undefined && pair.halfway.length > 0)
+      judgements.set(pair, { ...known, reason: `${known.reason}; only --thorough kills behind its earlier commits` });
+  }
   return judgements;
 }
 
@@ -78,7 +83,7 @@ function judge(probe: Probe, outcome: Aftermath | null | undefined): Judgement {
   }
   const reason = `not published within ${toSeconds(probe.waitMs)} of the restart`;
   if (outcome.retry?.hasEnded === false) return unknown(`${reason}, but its job has not run again either`);
-  if (pair.isGuess) return unknown(`${reason}, but a timer sends it, perhaps for another request`);
+  if (pair.isGuess) return unknown(`${reason}, but a timer or a sweep sends it, perhaps for another request`);
   if (pair.isStored && pair.anchor.step.isTest === true)
     return unknown(`${reason}, but recovery may be off, since NODE_ENV or APP_ENV is 'test'`);
   return { verdict: 'lost', reason };

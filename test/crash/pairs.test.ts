@@ -28,7 +28,7 @@ function pair(...steps) {
         `${anchor.step.key}${early ? ` after ${early.step.key}` : ''}${isGuess ? '?' : ''}`,
     ),
     ...untied.map(() => 'untied'),
-    ...stranded.map(() => 'stranded'),
+    ...stranded.map(({ isTouched }) => (isTouched ? 'unseen' : 'stranded')),
   ];
 }
 
@@ -110,6 +110,13 @@ test.each([
     ['orders?'],
   ],
   ['a commit that has lost its context', [{ writes: [order], by: null }, { body: message }], ['orders']],
+  ['a row that it creates afterwards, as a phantom', [{ body: message }, { writes: [order] }], ['orders after mail']],
+  ['no later note of its send', [{ body: message }, { writes: [['log', { order_id: uuid }]] }], ['untied']],
+  [
+    'nothing by the id of a trace',
+    [{ writes: [['log', { trace_id: uuid }]] }, { body: { traceId: uuid } }],
+    ['untied'],
+  ],
   ['a row that no relay takes', [{ writes: [order, ['outbox', { payload: message }]] }], ['stranded']],
 ])('pairs a message with %s', (_, steps, expected) => {
   expect(pair(...steps)).toEqual(expected);

@@ -77,16 +77,18 @@ export function createReporter(
       const names = { ...listNames(sent, commit), name: nameStep(sent, commit) };
       return { ...judgement, ...names, handler: handler?.state ?? null, hasWritten, isLastWrite: true };
     };
-    const stranded = `stored in an outbox, from which nothing took it within ${toSeconds(waitMs)}, even without a kill`;
+    const reason = `stored in an outbox, from which nothing took it within ${toSeconds(waitMs)}, even without a kill`;
+    const stranded: Judgement = { verdict: 'lost', reason };
+    const unseen: Judgement = { verdict: 'cannot-tell', reason: 'stored in an outbox, but no publish of it was seen' };
     const results = [
       ...[...judgements].map(([pair, judgement]) => ({
         ...toResult(judgement, pair, pair.anchor.step),
         isLastWrite: pair.isLastWrite,
       })),
-      ...recording.stranded.map((commit) => toResult({ verdict: 'lost', reason: stranded }, undefined, commit)),
+      ...recording.stranded.map(({ commit, isTouched }) => toResult(isTouched ? unseen : stranded, undefined, commit)),
       ...recording.untied
         .filter((sent) => isTried(sent, service.scripts))
-        .map((sent) => toResult({ verdict: 'cannot-tell', reason: 'no commit held an id of it' }, sent)),
+        .map((sent) => toResult({ verdict: 'cannot-tell', reason: 'no commit before it held one of its ids' }, sent)),
     ];
     return {
       commits: recording.commits,
