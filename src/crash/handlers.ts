@@ -59,7 +59,8 @@ export function createLinker<T extends Known>(
       commit !== undefined && storedTypes.some((type) => readCommit(commit).byValue.has(type));
     // A scope runs the write and the publish from stacks of its own.
     const byNames = all.filter((each) => sends(each) && (each.tables.length > 0 ? writes(each) : stores(each)));
-    const [publisher] = publishing;
+    const isRelayed = commit?.unit !== undefined && commit.unit.id !== sent?.publish.unit?.id;
+    const [publisher] = isRelayed ? [] : publishing;
     // If another write follows, the commit can be that of a caller, or of what has emitted an event to the publisher.
     const isCallers = publisher !== undefined && !isLastWrite && !writes(publisher);
     const byWrite = (): T | undefined => writing[0] ?? findOnly(all.filter(writes));

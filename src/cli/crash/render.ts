@@ -34,7 +34,9 @@ export function renderText(report: Report, style: TextStyle): string {
     groups.flatMap(({ own }) => own.flatMap((result) => renderResult(result, style))),
     [
       ...(groups.length === 0 ? [] : [`${groups.map(({ word, own }) => `${own.length} ${word}`).join(', ')}.`]),
-      ...(explainNothing(report).length > 0 || results.some(isFault) ? explainNothing(report) : [passed]),
+      ...(explainNothing(report).length > 0 || results.some((each) => isFault(each) || each.stopsHalfway)
+        ? explainNothing(report)
+        : [passed]),
     ],
   ];
   return blocks

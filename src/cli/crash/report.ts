@@ -108,18 +108,22 @@ export function nameStep(sent?: Sent, commit?: Commit): string {
 
 function listNames(sent?: Sent, commit?: Commit): Pick<Result, 'unit' | 'tables' | 'message'> {
   const message = sent === undefined ? null : readMessage(sent.message);
-  const values = new Set(message?.body.map(({ value }) => value));
-  // A word in a path can be a value, such as a user's name. The first one names the resource.
-  const isValue = (part: string, at: number): boolean =>
-    at > 1 && (values.has(part) || (commit !== undefined && readCommit(commit).byValue.has(part)));
+  // A word in a path or a name can be a value, such as a user's name. One that tells a kind or a state is the code's own.
+  const isValue = (word: string): boolean =>
+    [...(message?.body ?? []), ...((commit && readCommit(commit).byValue.get(word)) ?? [])].some(
+      ({ key, value }) => value === word && !/type|kind|stat[eu]|event|action|destination|queue|topic/i.test(key),
+    );
+  // The first word names the resource or the queue, and a job's name is whole in an outbox's row.
+  const mask = (name: string, words: RegExp): string => name.replace(words, (word) => (isValue(word) ? '*' : word));
   const unit = commit?.unit ?? sent?.publish.unit;
-  const parts = unit?.label.split('/').map((part, at) => (unit.kind === 'request' && isValue(part, at) ? '*' : part));
   return {
-    unit: parts?.join('/') ?? null,
+    unit: unit === undefined ? null : mask(unit.label, unit.kind === 'request' ? /(?<=\/.+\/)[^/]+/g : laterWords),
     tables: [...new Set(commit?.writes.map(({ table }) => table))],
-    message: message?.label ?? null,
+    message: message && mask(message.label, laterWords),
   };
 }
+
+const laterWords = /(?<=[.:]|\/.+\/)[^/.:]+/g;
 
 function listHandlers(
   workspace: Workspace,
