@@ -1,7 +1,7 @@
 // Writes the events of src/crash/events.ts, and kills the process where the plan says so.
 'use strict';
 const { appendFileSync, readFileSync, statSync } = require('fs');
-const { performance } = require('perf_hooks');
+const { performance: clock } = require('perf_hooks');
 
 /** @typedef {import('../../../src/crash/events.js').Write} Write */
 /** @typedef {import('../../../src/crash/events.js').Message} Message */
@@ -11,7 +11,7 @@ const folder = process.env.OUTBOXIFY_CRASH;
 const launch = Number(process.env.OUTBOXIFY_CRASH_PROCESS);
 
 /** @type {() => number} */
-const now = () => performance.timeOrigin + performance.now();
+const now = () => clock.timeOrigin + clock.now();
 
 /** @type {() => import('../../../src/crash/events.js').Plan} */
 const readPlan = () => JSON.parse(readFileSync(`${folder}/plan`, 'utf8'));
