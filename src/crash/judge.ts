@@ -2,7 +2,7 @@
 import type { Commit, CrashEvent, Message, Publish, UnitEvent } from './events.js';
 import type { KillPoint, Sent } from './pairs.js';
 import type { LearnedPair } from './record.js';
-import { isOwnId } from './ties.js';
+import { findCopies, isOwnId } from './ties.js';
 import { isLongId, readCommit, readMessage, toEntry } from './values.js';
 
 /** One question to a kill. */
@@ -63,7 +63,7 @@ export function readAftermath({ pair, point }: Probe, kill: Kill, all: readonly 
   const earlier = new Set(sent.filter((each) => !isAfter(each) && each !== killed).flatMap(listOwnIds));
   const found = sent
     .filter((each) => each !== killed && isAfter(each) && hasIds(each.message, ids))
-    .filter((each) => !listOwnIds(each).some((id) => earlier.has(id)));
+    .filter((each) => !listOwnIds(each).some((id) => earlier.has(id)) && !isOthers(each, source ?? step, events));
   const isCertain = (each: Sent): boolean =>
     each.publish.startedAt < nextRunAt || isRetry(each) || (pair.hasNewIds && isIdle(each.publish, events));
   // With fixed ids, each later run publishes the same message.
@@ -102,6 +102,14 @@ function hasIds(message: Message, ids: Ids): boolean {
   return ids.every(({ path, values }) =>
     leaves.some((leaf) => values.has(leaf.value) && (leaf.path === path || isLongId(leaf.value))),
   );
+}
+
+/** An earlier request about the same row may have left a message in an outbox, which the restart then sends. */
+function isOthers({ message }: Sent, { at, unit, type }: Commit | Publish, events: readonly CrashEvent[]): boolean {
+  const storing = events.filter(
+    (event) => event.type === 'commit' && event.at <= at && findCopies(event, message, () => false).length > 0,
+  ) as readonly Commit[];
+  return type === 'commit' && storing.length > 0 && storing.every((commit) => commit.unit?.id !== unit?.id);
 }
 
 /** These tell a second copy of an earlier message about the same row from the message itself. */

@@ -1,7 +1,7 @@
 // Pairs each message of a run with the commit that it announces, and says where a kill has to fall.
 import type { Commit, CrashEvent, Message, Publish, Write } from './events.js';
 import { findCopies, findTies, keepWrites, type Strength, type Tie } from './ties.js';
-import { readMessage } from './values.js';
+import { readCommit, readMessage } from './values.js';
 
 /** A step behind which a process can be killed, and the ids by which the message is known there. */
 export interface KillPoint {
@@ -125,13 +125,14 @@ function findPair(run: Run, sent: Sent, strength: Strength): Pair | null {
   const isFreeCopy = (each: Candidate): boolean =>
     isBefore(each.commit) && each.copies.some((write) => run.taken.get(write)?.has(listIds(each)) !== true);
   const own = listOwnCommits(run, publish).map(read);
-  const ownCopy = own.findLast(isFreeCopy);
+  const ownCopy = findClosest(own.filter(isFreeCopy).toReversed(), message);
   const isOwn = publish.unit !== undefined && own.some((each) => isWrittenBefore(each, publish.startedAt));
   if (ownCopy !== undefined && publish.unit !== undefined) return toPair(run, sent, { within: own, copy: ownCopy });
   if (isOwn) return toPair(run, sent, { within: own });
   const earlier = run.commits.filter(isBefore).map(read);
   const around = ({ commit }: Candidate): readonly Candidate[] => listOwnCommits(run, commit).map(read);
-  const copy = earlier.find((each) => isFreeCopy(each) && each.copies.some(({ verb }) => verb === 'INSERT'));
+  const inserted = earlier.filter((each) => isFreeCopy(each) && each.copies.some(({ verb }) => verb === 'INSERT'));
+  const copy = findClosest(inserted, message);
   if (copy !== undefined) return toPair(run, sent, { within: around(copy), copy });
   const creating = own.filter(createsRow);
   if (publish.unit !== undefined && creating.length > 0) return toPair(run, sent, { within: creating });
@@ -159,6 +160,17 @@ function isWrittenBefore({ held }: Candidate, time: number): boolean {
   return held.some(({ slots }) => slots.some(({ write }) => write.at <= time));
 }
 
+/** Several messages can be about one row. Returns the first commit whose copy has the most values of this one. */
+function findClosest(all: readonly Candidate[], message: Message): Candidate | undefined {
+  const count = ({ commit, copies }: Candidate): number =>
+    readMessage(message).leaves.filter(({ value }) =>
+      readCommit(commit)
+        .byValue.get(value)
+        ?.some(({ write }) => copies.includes(write)),
+    ).length;
+  return all.toSorted((a, b) => count(b) - count(a))[0];
+}
+
 function createsRow({ held }: Candidate): boolean {
   return held.some(({ slots }) =>
     slots.some(({ key, write }) => write.verb === 'INSERT' && /^(?:_?id|uuid)$/.test(key)),
@@ -184,7 +196,9 @@ function toPair(
   const later = holders.find(({ commit }) => commit.writes.some(({ at }) => at > promisedAt));
   const anchor = holder ?? (isSameCommit(later, copy) ? undefined : later) ?? copy;
   const ties = anchor === copy ? anchor?.ties : anchor?.held;
-  if (anchor === undefined || ties === undefined || ties.length === 0) return null;
+  // A kill behind an outbox's row alone would pass, wherever the write is.
+  if (anchor === undefined || ties === undefined || ties.length === 0 || anchor.commit.writes.every(run.isOutbox))
+    return null;
   const fresh = copy?.copies.find((write) => run.taken.get(write)?.has(listIds(copy)) !== true);
   if (copy !== undefined && fresh !== undefined) run.taken.getOrInsert(fresh, new Set()).add(listIds(copy));
   const toPoint = <T extends Commit | Publish>(step: T, known: readonly Tie[]): KillPoint & { step: T } => ({

@@ -117,6 +117,22 @@ test.each([
     [{ writes: [['log', { trace_id: uuid }]] }, { body: { traceId: uuid } }],
     ['untied'],
   ],
+  [
+    "nothing by an outbox's row alone",
+    [{ writes: [['log', { id: 3 }]] }, { writes: [['outbox', { payload: message }]] }, { body: message }],
+    ['untied'],
+  ],
+  [
+    'its own copy, of two about one row',
+    [
+      { writes: [order, ['outbox', { payload: { ...message, eventId: 'event-001' } }]] },
+      { writes: [['lines', { order_id: uuid }]], by: 'b' },
+      { writes: [['outbox', { payload: { ...message, eventId: 'event-002' } }]], by: 'b' },
+      { body: { ...message, eventId: 'event-001' }, by: null },
+      { body: { ...message, eventId: 'event-002' }, by: null },
+    ],
+    ['orders+outbox', 'lines'],
+  ],
   ['a row that no relay takes', [{ writes: [order, ['outbox', { payload: message }]] }], ['stranded']],
 ])('pairs a message with %s', (_, steps, expected) => {
   expect(pair(...steps)).toEqual(expected);

@@ -30,6 +30,15 @@ function readStatement(text, parameters, isMysql) {
 
 const isBlock = (sql) => /^\s*DO\s/i.test(sql);
 
+/** Marks a savepoint among the pending writes, or drops those after it. */
+function noteSavepoint(pending, sql = '') {
+  const [, isRollback, savepoint] = /^\s*(ROLLBACK\s+TO\s+)?(?:SAVEPOINT\s+|(?<=TO\s+))([^\s;]+)/i.exec(sql) || [];
+  if (savepoint !== undefined && !isRollback) pending.push(savepoint);
+  if (isRollback && pending.includes(savepoint)) pending.length = pending.lastIndexOf(savepoint) + 1;
+}
+
+const commit = (pending) => reportCommit(pending.filter((each) => typeof each !== 'string'));
+
 const statements = new WeakMap();
 const sessions = new WeakMap();
 
@@ -49,6 +58,7 @@ function listenToPostgres(client) {
   on('errorMessage', () => (isRolledBack = true));
   on('commandComplete', ({ text: tag }) => {
     isRolledBack = tag === 'ROLLBACK';
+    noteSavepoint(pending, active().sql);
     settings = active().settings || settings;
     if (/ [1-9]\d*$/.test(tag)) pending.push(...active().writes.splice(0));
     // A block takes no parameters. Its values are in the settings that a statement before it has made.
@@ -59,7 +69,7 @@ function listenToPostgres(client) {
     if (status !== 'I') return;
     const writes = pending;
     pending = [];
-    if (!isRolledBack) reportCommit(writes);
+    if (!isRolledBack) commit(writes);
   });
 }
 
@@ -90,6 +100,7 @@ const inTransactionFlag = 1;
 function onMysqlResult(connection, { sql, writes, rows }, result, status) {
   if (!sessions.has(connection)) sessions.set(connection, { pending: [], status: 0 });
   const session = sessions.get(connection);
+  noteSavepoint(session.pending, sql);
   const parts = [result].flat().filter(Boolean);
   const headers = parts.filter((each) => each.affectedRows !== undefined);
   const changes = headers.filter(({ affectedRows }) => affectedRows > 0);
@@ -103,7 +114,7 @@ function onMysqlResult(connection, { sql, writes, rows }, result, status) {
   );
   if (session.status & inTransactionFlag) return;
   const pending = session.pending.splice(0);
-  if (!/^\s*ROLLBACK\b/i.test(sql)) reportCommit(pending);
+  if (!/^\s*ROLLBACK\b/i.test(sql)) commit(pending);
 }
 
 /** The server has rolled the transaction back. */

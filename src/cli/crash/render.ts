@@ -1,3 +1,4 @@
+import { canLoseEvent } from '../../core/protection.js';
 import type { Verdict } from '../../crash/verdicts.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { count } from '../../report/figures.js';
@@ -49,7 +50,9 @@ function renderResult(result: Result, style: TextStyle): readonly string[] {
   const { verdict, name, reason, handler, stopsHalfway = [] } = result;
   const colour = isFault(result) ? style.red : verdict === 'cannot-tell' ? style.yellow : style.green;
   const details = [
-    ...(handler === null ? [] : [nameHandler(handler)]),
+    ...(handler === null
+      ? []
+      : [`${nameHandler(handler)}${canLoseEvent(handler.protection) ? ', whose rewrite states a gap' : ''}`]),
     reason,
     ...stopsHalfway.map((tables) =>
       printable(`stops halfway: a kill behind the earlier commit of ${tables} leaves no message`),

@@ -94,3 +94,49 @@ db.query('DELETE FROM items').then(() => db.end());`,
   expect(without.stderr).toMatch(/did not reach 'POST \/enrol.*' again[^]*--reset/);
   expect(listVerdicts(withReset.report)).toEqual(['count: lost', 'enrol: lost']);
 });
+
+test("another request's stored message is no recovery, and a write that is rolled back to a savepoint is none", async ({
+  skip,
+}) => {
+  const shop =
+    (await open({
+      ...serverFiles(['place', 'cancel', 'undo']),
+      'src/handlers.js': `${shared}
+let itemId;
+const store = (client, message) => client.query('INSERT INTO parts VALUES ($1, $2)', [crypto.randomUUID(), JSON.stringify(message)]);
+async function transact(work) {
+  const client = await db.connect();
+  await client.query('BEGIN');
+  await work(client);
+  await client.query('COMMIT');
+  client.release();
+}
+exports.place = () => transact(async (client) => {
+  itemId = crypto.randomUUID();
+  await client.query('INSERT INTO items (id) VALUES ($1)', [itemId]);
+  await store(client, { itemId, is: 'new' });
+});
+exports.cancel = async () => {
+  await db.query('UPDATE items SET amount = 1 WHERE id = $1', [itemId]);
+  await queue.add('changed', { itemId, is: 'off' });
+};
+exports.undo = () => transact(async (client) => {
+  await client.query('SAVEPOINT before');
+  await client.query('UPDATE items SET amount = 2 WHERE id = $1', [itemId]);
+  await client.query('ROLLBACK TO SAVEPOINT before');
+  await store(client, { itemId, is: 'same' });
+});
+(async function poll() {
+  for (const { id, item_id: text } of (await db.query('SELECT * FROM parts')).rows) {
+    await queue.add('changed', JSON.parse(text));
+    await db.query('DELETE FROM parts WHERE id = $1', [id]);
+  }
+  setTimeout(poll, 1000);
+})();`,
+    })) ?? skip();
+
+  const { report, stdout } = await shop.crash();
+
+  expect(listVerdicts(report), stdout).toEqual(expect.arrayContaining(['cancel: lost', 'place: arrives']));
+  expect(report.messages.find(({ unit }) => unit === 'POST /undo').tables).toEqual(['parts']);
+});
