@@ -49,7 +49,7 @@ export interface Write {
   readonly verb: 'INSERT' | 'UPDATE' | 'DELETE';
   /** Without its schema and quotes. */
   readonly table: string;
-  /** With its placeholders: `$1`, `?` or `:name`. MongoDB and a `DO` block have none. */
+  /** With its placeholders: `$1`, `?` or `:name`. MongoDB, a batch and a `DO` block have none. */
   readonly sql?: string;
   /** A backslash in its strings is an escape. */
   readonly isMysql?: boolean;

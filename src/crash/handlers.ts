@@ -57,13 +57,14 @@ export function createLinker<T extends Known>(
       commit?.writes.some(({ table }) => tables.some((each) => toEntity(each) === toEntity(table))) === true;
     const stores = ({ storedTypes }: T): boolean =>
       commit !== undefined && storedTypes.some((type) => readCommit(commit).byValue.has(type));
-    // A scope runs the write and the publish from stacks of its own.
-    const byNames = all.filter((each) => sends(each) && (each.tables.length > 0 ? writes(each) : stores(each)));
+    // Prisma and our scopes run statements from stacks of their own. A stack that has frames of other code rules names out.
+    const isUnknown = commit?.stack.length === 0;
+    const byNames = all.filter((each) => sends(each) && (stores(each) || (isUnknown && writes(each))));
     const isRelayed = commit?.unit !== undefined && commit.unit.id !== sent?.publish.unit?.id;
     const [publisher] = isRelayed ? [] : publishing;
     // If another write follows, the commit can be that of a caller, or of what has emitted an event to the publisher.
     const isCallers = publisher !== undefined && !isLastWrite && !writes(publisher);
-    const byWrite = (): T | undefined => writing[0] ?? findOnly(all.filter(writes));
+    const byWrite = (): T | undefined => writing[0] ?? (isUnknown ? findOnly(all.filter(writes)) : undefined);
     const handler =
       publishing.find((each) => writing.includes(each)) ??
       (isCallers ? byWrite() : publisher) ??

@@ -134,9 +134,8 @@ function findPair(run: Run, sent: Sent, strength: Strength): Pair | null {
   const inserted = earlier.filter((each) => isFreeCopy(each) && each.copies.some(({ verb }) => verb === 'INSERT'));
   const copy = findClosest(inserted, message);
   if (copy !== undefined) return toPair(run, sent, { within: around(copy), copy });
-  const creating = own.filter(createsRow);
-  if (publish.unit !== undefined && creating.length > 0) return toPair(run, sent, { within: creating });
-  // A write after the publish, about a row that exists, is as likely a note of the send as its cause. A sweep makes one.
+  const changing = own.filter(changesSubject);
+  if (publish.unit !== undefined && changing.length > 0) return toPair(run, sent, { within: changing });
   const isSweep = publish.unit?.kind === 'job' && own.some(({ held }) => held.length > 0);
   if (publish.unit !== undefined && !isSweep) return null;
   // A timer either sweeps what a request has left, or has written by itself.
@@ -171,10 +170,11 @@ function findClosest(all: readonly Candidate[], message: Message): Candidate | u
   return all.toSorted((a, b) => count(b) - count(a))[0];
 }
 
-function createsRow({ held }: Candidate): boolean {
-  return held.some(({ slots }) =>
-    slots.some(({ key, write }) => write.verb === 'INSERT' && /^(?:_?id|uuid)$/.test(key)),
-  );
+/** After a publish, a row that only refers to its subject may be a log of the send, and a flag such as `notified` its mark. */
+function changesSubject({ held }: Candidate): boolean {
+  const isMark = ({ verb, sql, parameters }: Write): boolean =>
+    verb === 'UPDATE' && /sent|notifi|queued|published|dispatched|remind/i.test(JSON.stringify([sql, parameters]));
+  return held.some(({ slots }) => slots.some(({ key, write }) => /^(?:_?id|uuid)$/.test(key) && !isMark(write)));
 }
 
 function listIds({ copies, ties }: Candidate): string {

@@ -6,15 +6,15 @@ const uuid = '5b0c7a52-93f4-4d0e-a1c2-0e6f1d9b7c33';
 const isOutbox = ({ table }) => /outbox/.test(table);
 const request = (id) => ({ id, kind: 'request', label: `POST /${id}` });
 
-/** Steps happen in the order of the list. A write is `[table, values]`, or `[table, values, time]` if it is older than its commit. */
+/** Steps happen in the order of the list. A write is `[table, values, time, verb]`, by default an insert just before its commit. */
 function pair(...steps) {
   const events = steps.map(({ writes, body, by = 'a', to = 'mail' }, at) => {
     const shared = { at, launch: 0, stack: [], ...(by !== null && { unit: request(by) }) };
     if (writes === undefined)
       return { ...shared, type: 'publish', key: to, startedAt: at, messages: [{ destination: to, name: '', body }] };
-    const all = writes.map(([table, values, time = at]) => ({
+    const all = writes.map(([table, values, time = at, verb = 'INSERT']) => ({
       at: time,
-      verb: 'INSERT',
+      verb,
       table,
       parameters: [values],
       rows: [],
@@ -111,6 +111,16 @@ test.each([
   ],
   ['a commit that has lost its context', [{ writes: [order], by: null }, { body: message }], ['orders']],
   ['a row that it creates afterwards, as a phantom', [{ body: message }, { writes: [order] }], ['orders after mail']],
+  [
+    'no later mark of its send',
+    [{ body: message }, { writes: [['orders', { id: uuid, notified: true }, 1, 'UPDATE']] }],
+    ['untied'],
+  ],
+  [
+    'a later change of its row, as a phantom',
+    [{ body: message }, { writes: [[...order, 1, 'UPDATE']] }],
+    ['orders after mail'],
+  ],
   ['no later note of its send', [{ body: message }, { writes: [['log', { order_id: uuid }]] }], ['untied']],
   [
     'nothing by the id of a trace',

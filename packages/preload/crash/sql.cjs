@@ -49,6 +49,12 @@ function listenToPostgres(client) {
   let [pending, columns, settings, isRolledBack] = [[], [], [], false];
   const active = () => statements.get(readField(client, 'activeQuery')) || { writes: [], rows: [] };
   const on = (event, listener) => client.connection.prependListener(event, listener);
+  // A batch of statements binds its values by itself.
+  patch(client.connection, 'bind', (proceed, { values = [] } = {}) => {
+    for (const write of values.length === 0 ? [] : active().writes)
+      if (write.parameters === null) Object.assign(write, { sql: undefined, parameters: { ...snapshot(values) } });
+    return proceed();
+  });
   on('rowDescription', ({ fields }) => (columns = fields.map((field) => field.name)));
   on('dataRow', ({ fields }) => {
     const { writes, rows } = active();
