@@ -12,6 +12,7 @@ function endWithLaunch() {
 
 if (folder !== undefined) {
   endWithLaunch();
+  require('./units.cjs').watchScopes();
   require('./network.cjs').watchNetwork();
   require('./libraries.cjs').watchLibraries();
   report({ type: 'run' });

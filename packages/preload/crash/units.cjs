@@ -2,9 +2,10 @@
 'use strict';
 const { AsyncLocalStorage } = require('async_hooks');
 const { randomBytes } = require('crypto');
+const { patch } = require('../patch.cjs');
 const { now, report } = require('./report.cjs');
 
-/** @typedef {{ unit: import('../../../src/crash/events.js').Unit, isAgain: boolean }} Work */
+/** @typedef {{ unit: import('../../../src/crash/events.js').Unit, isAgain: boolean, stack?: Origin['stack'] }} Work */
 /** @typedef {{ at: number, work?: Work, stack: import('../../../src/crash/events.js').Frame[] }} Origin */
 
 const works = new AsyncLocalStorage();
@@ -52,7 +53,18 @@ function bindToUnit(callback) {
 
 /** @type {(needsStack?: boolean) => Origin} */
 function findOrigin(needsStack = true) {
-  return { at: now(), work: works.getStore(), stack: needsStack ? captureFrames() : [] };
+  const work = works.getStore();
+  const frames = needsStack ? captureFrames() : [];
+  return { at: now(), work, stack: needsStack && frames.length === 0 ? Object(work).stack || [] : frames };
+}
+
+/** @type {() => void} A scope runs its statements and sends from stacks of its own, so the one that has opened it is kept. */
+function watchScopes() {
+  patch(AsyncLocalStorage.prototype, 'run', function (proceed) {
+    const work = this === works ? undefined : works.getStore();
+    const stack = work === undefined ? [] : captureFrames();
+    return stack.length === 0 ? proceed() : runAs({ ...work, stack }, proceed);
+  });
 }
 
 /** The text of a stack is used, since loaders such as tsx apply their source maps only to that. */
@@ -67,4 +79,4 @@ function captureFrames() {
     .map(([, caller = '', site]) => ({ site, caller }));
 }
 
-module.exports = { beginUnit, bindToUnit, endUnit, findOrigin, runAs, runJob };
+module.exports = { beginUnit, bindToUnit, endUnit, findOrigin, runAs, runJob, watchScopes };
