@@ -59,8 +59,8 @@ describe('the README', () => {
     expect(countWords(proseOf('README.md'))).toBeLessThanOrEqual(900);
   });
 
-  test("shows the tutorial's proof, which a long test runs", () => {
-    expect(read('docs/tutorial.md')).toContain(/^.*outbox rows deliverable$/m.exec(read('README.md'))[0]);
+  test("shows the tutorial's crash, which a long test runs", () => {
+    expect(read('docs/tutorial.md')).toContain(/^lost .*\n.*\n.*$/m.exec(read('README.md'))[0]);
   });
 
   test('links to at most eight places', () => {

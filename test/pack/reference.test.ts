@@ -55,6 +55,6 @@ test('--help puts the shape of a table under Advanced', async () => {
 test('--help shows the first day first', async () => {
   const { stdout } = await outboxify(['--help']);
   const listed = [...stdout.matchAll(/^ {2}([a-z]+) /gm)].map(([, command]) => command);
-  expect(listed.slice(0, 6)).toEqual(['scan', 'init', 'migration', 'rewrite', 'prove', 'check']);
+  expect(listed.slice(0, 7)).toEqual(['scan', 'init', 'migration', 'rewrite', 'crash', 'prove', 'check']);
   expect(listed.at(-1)).toBe('relay');
 });
