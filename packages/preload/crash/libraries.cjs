@@ -44,7 +44,7 @@ function offer(prototype) {
 
 /** @type {() => void} */
 function watchLibraries() {
-  // Each emitter's constructor calls this, also in a bundle or an ES module. Bull and KafkaJS are only seen as they load.
+  // Each emitter's constructor calls this, also in a bundle or an ES module. Other classes are only seen as they load.
   patch(EventEmitter, 'init', function (proceed) {
     offer(Object.getPrototypeOf(this));
     return proceed();
