@@ -319,6 +319,8 @@ export interface StoredEvent extends Place, JobNames {
 /** Something that could be a publish or a write and that the analysis can't resolve. */
 export interface Unresolved extends Place {
   readonly text: string;
+  /** Why it is unresolved, as a clause without a place. Reports group by it, so places with one remedy share it. */
+  readonly cause: string;
   /** What would resolve it. */
   readonly hint: string;
   /** A publish depends on code that was not analysed: an unresolved import, a hook that is not modelled, a skipped file. */

@@ -173,6 +173,7 @@ export const sampleResult: ScanResult = {
       file: 'src/odd.ts',
       line: 4,
       text: 'this.sender.push(event)',
+      cause: 'a call may publish, and what it runs is not known',
       hint: "Name it under 'publishers' in outboxify.json.",
     },
   ],
@@ -251,7 +252,7 @@ export function hostileResult(text: string): ScanResult {
         span: { file: place.file, start: 0, end: 1 },
       },
     ],
-    unresolved: [{ ...place, text, hint: text }],
+    unresolved: [{ ...place, text, cause: text, hint: text }],
     skipped: [{ file: place.file, reason: 'unparsable', message: text }],
     outboxes: [
       {

@@ -42,7 +42,7 @@ import { specialFunctions } from './special-functions.js';
 import { findStoredEvents, withStoredJobs } from './stored-events.js';
 import { subscribersOf } from './subscribers.js';
 import { listRest } from './unlisted.js';
-import { unresolvedOf } from './unresolved.js';
+import { CUT_OFF, unresolvedOf } from './unresolved.js';
 import { unseenCallers } from './unseen-callers.js';
 
 /** What the functions of a project do, all files and those beside it included. Plain data. */
@@ -197,6 +197,7 @@ function cutShort(state: InterpreterState, entries: readonly EntryWalk[]): Unres
     file,
     line,
     text: name,
+    cause: CUT_OFF,
     hint: `More code is reached from '${name}' than is followed: what lies behind may be missing here. Scan its parts by themselves.`,
   }));
 }

@@ -9,6 +9,10 @@ const NAME_WRITER = "Declare the type of what it is called on, or name it under 
 const NAME_PUBLISHER = "Declare the type of what it is called on, or name it under 'publishers' in outboxify.json.";
 const ACROSS_ROUNDS =
   'In each round of the loop, this publish and a write exclude each other; of two rounds, one may write and the next publish. If the event is about that write, this is a dual write.';
+const IN_OTHER_ROUND = 'a loop writes in one round and may publish in another';
+
+/** The cause of every place behind a walk that has reached its limit. */
+export const CUT_OFF = 'more code is reached than the scan follows';
 
 /** Lists each doubtful call once, with the first publish that it affects. Every other undecided publish gets an entry of its own. */
 export function unresolvedOf(
@@ -29,18 +33,21 @@ export function unresolvedOf(
       const { effect, stack } = publish;
       if (effect.isRequest || effect.bus === OUTBOX || isReported(publish) || walk.relayed.has(publish)) continue;
       if (safePlaces.has(spanKey(effect.span))) continue;
-      const entry = toUnresolved(doubt, writeHint(effect, doubt));
+      const entry = toUnresolved(doubt, causeOf(doubt), writeHint(effect, doubt));
       if (!found.has(spanKey(doubt.span))) found.set(spanKey(doubt.span), entry);
       if (found.get(spanKey(doubt.span))?.hint !== entry.hint) continue;
       for (const { span } of [effect, ...stack]) named.add(`${spanKey(span)}>${spanKey(effect.span)}`);
     }
     for (const effect of walk.acrossRounds)
       if (!effect.isRequest && !reported.has(spanKey(effect.span)))
-        found.set(spanKey(effect.span), toUnresolved({ ...effect, text: textOf(effect) }, ACROSS_ROUNDS));
+        found.set(
+          spanKey(effect.span),
+          toUnresolved({ ...effect, text: textOf(effect) }, IN_OTHER_ROUND, ACROSS_ROUNDS),
+        );
     // A call in the relay is safe whether it publishes or not.
     for (const { effect } of walk.unclear)
       if (!isRelay(effect.span.file) && !found.has(spanKey(effect.span)))
-        found.set(spanKey(effect.span), toUnresolved(effect, publishHint(effect)));
+        found.set(spanKey(effect.span), toUnresolved(effect, causeOf(effect), publishHint(effect)));
   }
   for (const each of undecided) {
     // One finding stands for all the alternative publishes behind its call.
@@ -53,9 +60,16 @@ export function unresolvedOf(
 
 function toUnresolved(
   { span, line, text, gap }: Pick<DoubtEffect, 'span' | 'line' | 'text' | 'gap'>,
+  cause: string,
   hint: string,
 ): Unresolved {
-  return { file: span.file, line, text, hint, ...(gap === undefined ? {} : { isGap: true }) };
+  return { file: span.file, line, text, cause, hint, ...(gap === undefined ? {} : { isGap: true }) };
+}
+
+function causeOf({ may, gap, leftOut }: DoubtEffect): string {
+  if (gap !== undefined) return gap.reason;
+  if (leftOut !== undefined) return 'a call has more possible targets than the scan follows';
+  return `a call may ${may}, and what it runs is not known`;
 }
 
 function textOf({ bus }: PublishEffect): string {
@@ -89,25 +103,31 @@ export function atPublish({ publish, place, cause }: Undecided): Unresolved {
       const advice =
         gap === undefined ? (cause.doubt.advice ?? NAME_WRITER) : `It is not known because ${gap.reason}. ${gap.fix}`;
       const hint = `If '${text}' in ${placeText(cause.doubt, place)} writes to the database, this is a dual write. ${advice}`;
-      return toUnresolved({ ...at, gap }, hint);
+      return toUnresolved({ ...at, gap }, causeOf(cause.doubt), hint);
     }
     case 'unseen-caller': {
       const { callee, gap } = cause;
-      return toUnresolved({ ...at, gap }, `'${callee}' may have a caller that writes: ${gap.reason}. ${gap.fix}`);
+      return toUnresolved(
+        { ...at, gap },
+        gap.reason,
+        `'${callee}' may have a caller that writes: ${gap.reason}. ${gap.fix}`,
+      );
     }
     // No gap: nothing can be mended, so `check` does not warn of it.
     case 'outside-caller':
-      return { ...toUnresolved(at, cause.hint), unpaired: cause.unpaired };
+      return { ...toUnresolved(at, 'a library may call it after a write', cause.hint), unpaired: cause.unpaired };
     case 'cut-short':
       return toUnresolved(
         at,
+        CUT_OFF,
         `'${cause.entry}' reaches more code than is followed. If the rest writes to the database, this is a dual write.`,
       );
     case 'across-rounds':
-      return toUnresolved(at, ACROSS_ROUNDS);
+      return toUnresolved(at, IN_OTHER_ROUND, ACROSS_ROUNDS);
     case 'distant-write':
       return toUnresolved(
         at,
+        'a write is too far from the publish to pair them',
         'A write is on the same path, but too far away to tell whether the event is about it. If it is, this is a dual write.',
       );
   }
