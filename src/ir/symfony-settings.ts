@@ -8,7 +8,10 @@ export interface SymfonySettings {
   readonly files: readonly string[];
   /** Files that could not be read, with the line. What they configure is unknown. */
   readonly problems: readonly SkippedFile[];
+  /** That of all kernels together. */
   readonly messenger: MessengerSettings;
+  /** One for each kernel that has a say in `messenger`. */
+  readonly routings: readonly KernelRouting[];
   readonly mail: MailSettings;
   /** By service id. Classes that only a `resource:` registers are not listed. */
   readonly services: ReadonlyMap<string, ServiceDefinition>;
@@ -41,6 +44,12 @@ export interface MessengerSettings {
   readonly transports: ReadonlyMap<string, MessengerTransport>;
   /** Transport names by class, interface, namespace wildcard (`App\Message\*`) or `*`. */
   readonly routing: ReadonlyMap<string, readonly string[]>;
+}
+
+/** Where one kernel sends its messages. */
+export interface KernelRouting extends Pick<MessengerSettings, 'routing' | 'transports'> {
+  /** The folder of its application. Null if that is the project's own. */
+  readonly folder: string | null;
 }
 
 export interface MailSettings {

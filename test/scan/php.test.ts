@@ -140,6 +140,9 @@ describe('what cannot be read', () => {
     "function a() { return [clone($this, ['a' => 1]), clone($this,), clone(object: $this), clone(...$b)]; }",
     'function a() { (void) $this->b(); for ((void) c(); ; ( VOID ) d()) {} }',
     'function a() { exit(status: 1); }',
+    '#[Shown(Ticket::class, list: true, new: false)] function a() {}',
+    'function a() { b(print: 1, clone : 2, /* why */ yield: 3, List: 4); }',
+    'function a() { new B(include: 1, include_once: 2, require: 3, require_once: 4); }',
     'function a() { return new A()->b() |> c(...); }',
   ])('reads valid PHP that the grammar lacks: %s', (member) => {
     expect(scan({ 'src/Tickets.php': `<?php class Tickets { ${member} }` }).skipped).toEqual([]);
@@ -149,6 +152,7 @@ describe('what cannot be read', () => {
     'function __construct(public private int $a) {}',
     'function a(final readonly int $b) {}',
     'function a() { clone($this, , 1); }',
+    'function a() { b(list: ); }',
   ])('still names a syntax error that resembles new syntax: %s', (member) => {
     expect(scan({ 'src/Tickets.php': `<?php class Tickets { ${member} }` }).skipped).toHaveLength(1);
   });
@@ -382,4 +386,70 @@ it('lists each event that one scope stores at outbox-only', () => {
     ).replace('Tickets $tickets', '\\Outboxify\\Bundle\\OutboxInterface $outbox'),
   });
   expect(handlersOf(result, [])).toMatchObject([{ stage: 'outbox-only', events: ['Booked', 'Paid'] }]);
+});
+
+describe('kernels that route a message differently', () => {
+  const TICKET = '<?php namespace Ferry; #[\\Doctrine\\ORM\\Mapping\\Entity] class Ticket {}';
+  const PRINTER = `<?php namespace Ferry;
+    final class Sailed {}
+    #[\\Symfony\\Component\\Messenger\\Attribute\\AsMessageHandler]
+    final class Printer {
+        public function __construct(private \\Doctrine\\ORM\\EntityManagerInterface $em) {}
+        public function __invoke(Booked $booked): void { $this->em->persist(new Ticket()); $this->em->flush(); }
+    }`;
+  const SAILED = '$this->bus->dispatch(new Sailed());';
+  const kernel = (name: string, routes: string, crossings = 'amqp://localhost') => ({
+    [`apps/${name}/config/bundles.php`]: '<?php return [];',
+    [`apps/${name}/config/packages/messenger.yaml`]: `framework:
+      messenger:
+        transports: { crossings: '${crossings}', now: 'sync://' }
+        routing: { ${routes} }`,
+  });
+  const QUEUES = kernel('harbour', 'Ferry\\Booked: crossings, Ferry\\Sailed: crossings');
+  const AT_ONCE = kernel('kiosk', 'Ferry\\Booked: now, Ferry\\Sailed: now');
+  const found = (body: string, kernels: Record<string, string>, file = 'src/Desk.php'): readonly string[] =>
+    scan({
+      'config/packages/messenger.yaml': '',
+      'src/Ticket.php': TICKET,
+      'src/Printer.php': PRINTER,
+      [file]: desk(body),
+      ...kernels,
+    }).findings.map(({ publish }) => publish.destination ?? '');
+
+  it.each([
+    ['one message', DISPATCH],
+    ['two messages', DISPATCH + SAILED],
+    ['two messages in the other order', SAILED + DISPATCH],
+    ['a loop', `foreach ([1, 2] as $each) { ${DISPATCH} }`],
+  ])("do not pair one kernel's send with the other's handler: %s", (_, body) => {
+    expect(found(body, { ...QUEUES, ...AT_ONCE })).toEqual([]);
+  });
+
+  it('have a finding if either of them sends after a write', () => {
+    const body = `$this->em->flush(); ${DISPATCH}`;
+    expect(found(body, { ...QUEUES, ...AT_ONCE })).toEqual(['Booked']);
+    expect(found(body, { ...kernel('harbour', "'*': crossings"), ...AT_ONCE })).toEqual(['Booked']);
+  });
+
+  it.each([
+    ['a route', kernel('kiosk', 'Ferry\\Booked: now, Ferry\\Sailed: crossings')],
+    ['no route', kernel('kiosk', 'Ferry\\Sailed: crossings')],
+  ])('have a finding if one of them runs a handler by %s, and then sends', (_, kiosk) => {
+    expect(found(DISPATCH + SAILED, { ...QUEUES, ...kiosk })).toEqual(['Sailed']);
+  });
+
+  it('keep the finding of one kernel that both sends and handles a message', () => {
+    expect(found(DISPATCH, { ...kernel('harbour', 'Ferry\\Booked: [crossings, now]'), ...AT_ONCE })).toEqual([
+      'Booked',
+    ]);
+  });
+
+  it.each([
+    ['route', AT_ONCE],
+    ['transport', kernel('kiosk', 'Ferry\\Booked: crossings', 'sync://')],
+  ])("apply only an application's own %s to the code in its folder", (_, kiosk) => {
+    const body = `$this->em->flush(); ${DISPATCH}`;
+    expect(found(body, { ...QUEUES, ...kiosk }, 'apps/kiosk/src/Desk.php')).toEqual([]);
+    expect(found(body, { ...QUEUES, ...kiosk }, 'apps/harbour/src/Desk.php')).toEqual(['Booked']);
+  });
 });

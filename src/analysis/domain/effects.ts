@@ -92,6 +92,8 @@ export interface PublishEffect extends At {
   readonly kind: 'publish';
   /** Its bus has `doctrine_transaction`, which flushes after the send. */
   readonly flushes?: boolean;
+  /** The numbers of the kernels that send it, if others route its message differently. */
+  readonly kernels?: readonly number[];
   /** The named function that publishes. */
   readonly publisher: FunctionRef;
   readonly bus: string;
@@ -356,6 +358,8 @@ export interface CallNode {
     readonly chosen: string;
     /** By a key that the code does not tell. */ readonly isPicked?: boolean;
   };
+  /** The numbers of the kernels that run this handler at once, if others route its message differently. */
+  readonly kernels?: readonly number[];
   /** The in-process bus that calls it. */
   readonly bus?: string;
   /** It is an in-process bus of the project's own, which calls the subscribers. */

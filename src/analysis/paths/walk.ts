@@ -21,6 +21,7 @@ import type { Around } from './around.js';
 import { capturedBy, endedBy, insideScope, isStoredAtOnce, outermostTransaction, withoutStored } from './connection.js';
 import { Ends } from './ends.js';
 import { caughtOf, failedIn, isOfFailure, isTakenBack, noteDealtWith, publishMayFail } from './failures.js';
+import { runsInOneKernel } from './kernels.js';
 import { EventTracker } from './outbox-events.js';
 import {
   begin,
@@ -362,6 +363,7 @@ class Walker {
   }
 
   private join(pair: Pair): void {
+    if (!runsInOneKernel(pair)) return;
     this.pairs.push(pair);
     this.told.add(pair.publish.effect);
   }

@@ -69,7 +69,8 @@ export function parsePhp(text: string): PhpTree {
 
 /**
  * Hides valid PHP that the grammar rejects, without moving anything: a constant named like a keyword, the cast `(void)`, a cast of
- * `match`, `clone` as a function, and the named argument of `exit`. Names are read from the original text.
+ * `match`, `clone` as a function, an argument named like a keyword that can begin an expression, and the named argument of
+ * `exit`. Names are read from the original text.
  */
 function maskGrammarGaps(text: string): string {
   return text
@@ -77,6 +78,10 @@ function maskGrammarGaps(text: string): string {
     .replace(/(?<=\([ \t]*)void(?=[ \t]*\)\s*[\w$\\(@[])/gi, 'bool')
     .replace(/\((?:int|float|string|bool|array|object)\)(?=\s*match\b)/gi, (cast) => ' '.repeat(cast.length))
     .replace(/\bclone(?=\s*\()/gi, '_lone')
+    .replace(
+      /\b(?:clone|list|new|print|yield|(?:include|require)(?:_once)?)(?=\s*:(?!:))/gi,
+      (name) => `_${name.slice(1)}`,
+    )
     .replace(/\b(exit\s*\(\s*)(status\s*:)(?!:)/gi, (_, call: string, name: string) => call + ' '.repeat(name.length));
 }
 

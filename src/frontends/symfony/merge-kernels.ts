@@ -1,7 +1,13 @@
 import type { ReportProblem } from './config-value.js';
-import type { MessengerSettings, MessengerTransport, SymfonySettings } from '../../ir/symfony-settings.js';
+import type {
+  KernelRouting,
+  MessengerSettings,
+  MessengerTransport,
+  SymfonySettings,
+} from '../../ir/symfony-settings.js';
 
-export type KernelSettings = Omit<SymfonySettings, 'root' | 'problems' | 'ambiguousAliases'>;
+export type KernelSettings = Omit<SymfonySettings, 'root' | 'problems' | 'ambiguousAliases' | 'routings'> &
+  Pick<KernelRouting, 'folder'>;
 
 /** The kinds of transport, the one that promises least first. */
 const CAUTION: readonly MessengerTransport['kind'][] = ['broker', 'unknown', 'doctrine', 'sync'];
@@ -12,9 +18,13 @@ export function mergeKernels(
   report: ReportProblem,
 ): Omit<SymfonySettings, 'root' | 'problems'> {
   const aliases = mapValues(gather(kernels.map((kernel) => kernel.aliases)), unique);
+  // A kernel that does not configure Messenger has no say in it.
+  const configured = kernels.filter(({ messenger }) => isConfigured(messenger));
+  const using = configured.length > 0 ? configured : kernels;
   return {
     files: unique(kernels.flatMap(({ files }) => files)),
-    messenger: mergeMessenger(kernels, report),
+    messenger: mergeMessenger(using, report),
+    routings: using.map(({ folder, messenger: { routing, transports } }) => ({ folder, routing, transports })),
     mail: {
       // A library sends at once only if it does so in every kernel.
       buses: new Map(
@@ -36,11 +46,9 @@ export function mergeKernels(
 }
 
 function mergeMessenger(kernels: readonly KernelSettings[], report: ReportProblem): MessengerSettings {
-  // A kernel that does not configure Messenger has no say in it.
-  const using = kernels.filter(({ messenger }) => isConfigured(messenger));
-  const all = (using.length > 0 ? using : kernels).map(({ messenger }) => messenger);
+  const all = kernels.map(({ messenger }) => messenger);
   const buses = firstOf(all.map((each) => each.buses));
-  for (const { messenger, files } of using) {
+  for (const { messenger, files } of kernels) {
     const hasTransaction = (list?: readonly string[]): boolean => list?.includes('doctrine_transaction') === true;
     const [bus] =
       [...messenger.buses].find(([name, list]) => hasTransaction(list) !== hasTransaction(buses.get(name))) ?? [];

@@ -42,6 +42,7 @@ function readKernel(loader: Loader, root: string): KernelSettings {
   const handBuilt = findEntityManagers(documents);
   return {
     ...container,
+    folder: loader.kernel.folder === root ? null : loader.kernel.folder,
     files,
     messenger,
     mail: readMail(documents, parameters),

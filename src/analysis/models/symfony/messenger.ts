@@ -1,6 +1,7 @@
 /** Models Symfony Messenger: a dispatched message is handled at once (`sync`), or sent to a transport, which is a publish. */
+import { oncePerObject } from '../../../core/memo.js';
 import { DEFAULT_STAMPS_PROVIDER, shortName } from '../../../ir/php.js';
-import type { SymfonySettings } from '../../../ir/symfony-settings.js';
+import type { KernelRouting, MessengerSettings, SymfonySettings } from '../../../ir/symfony-settings.js';
 import type { Node, PublishEffect } from '../../domain/effects.js';
 import { UNKNOWN, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
@@ -21,6 +22,7 @@ import {
   findSubclasses,
   isAbstractClass,
   messageClassesOf,
+  routingsOf,
   transportsOf,
   type Destination,
   type MessageClass,
@@ -96,34 +98,54 @@ function defaultStampsOf({ state, frame, call }: Dispatch, { value, ancestors }:
   return openEnvelopes(wrap(value, [callGetter(state, frame, value, ['getDefaultStamps', call])]))[0];
 }
 
-/** Returns alternative lists of effects ("arms"): the handlers or sends for each class that the message may have. */
+/** Where some kernels send a class. `kernels` is missing if all do the same. */
+interface Route {
+  readonly destinations: readonly Destination[];
+  readonly kernels: readonly number[] | undefined;
+}
+
+/** Returns alternative lists of effects ("arms"): the handlers or sends for each class that the message may have, in each kernel. */
 function routedArms(dispatch: Dispatch, classes: readonly MessageClass[]): readonly (readonly Node[])[] {
   const { state, frame, settings, envelope } = dispatch;
   if (classes.length === 0) return [unknownMessage(dispatch)];
-  const destinationsFor = (each: MessageClass): readonly Destination[] =>
-    destinationsOf(
-      settings,
-      envelope.transports ??
-        defaultStampsOf(dispatch, each)?.transports ??
-        transportsOf(state, settings.messenger, each),
-    );
+  const routings = routingsOf(settings, frame.file);
+  const routesOf = oncePerObject((each: MessageClass): readonly Route[] => {
+    const stamped = envelope.transports ?? defaultStampsOf(dispatch, each)?.transports;
+    const destinationsIn = (kernel: KernelRouting): readonly Destination[] =>
+      destinationsOf(settings, stamped ?? transportsOf(state, kernel, each), kernel);
+    const alike = Map.groupBy(routings, (kernel) => destinationsIn(kernel).join());
+    return [...alike.values()].map((kernels) => ({
+      destinations: destinationsIn(kernels[0] as KernelRouting),
+      kernels: alike.size === 1 ? undefined : kernels.map((kernel) => settings.routings.indexOf(kernel)),
+    }));
+  });
+  const keyOf = (each: MessageClass): string => JSON.stringify(routesOf(each));
   // A class that reaches no broker may stand for a subclass that does, and an abstract one always stands for another.
   const widened = classes.map((each) => {
-    const own = destinationsFor(each);
+    const own = routesOf(each).flatMap(({ destinations }) => destinations);
     if (own.includes('broker')) return [each];
     const subclasses = findSubclasses(state, frame.file, each);
     if (isAbstractClass(state, each) && !own.includes('same-database')) return subclasses;
-    return [each, ...subclasses.filter((other) => destinationsFor(other).join() !== own.join())];
+    return [each, ...subclasses.filter((other) => keyOf(other) !== keyOf(each))];
   });
   const possible = widened.flat().filter((each, at, all) => all.findIndex(({ name }) => name === each.name) === at);
   // Classes guessed from a declared type share one publish per destination.
-  const groups = Map.groupBy(possible, (each) => (each.isGuess ? destinationsFor(each).join() : each.name));
-  const arms = [...groups.values()].map((group) =>
-    destinationsFor(group[0] as MessageClass).flatMap((destination) =>
-      destination === 'sync' ? handleOneOf(dispatch, group) : send(dispatch, group, destination),
+  const groups = Map.groupBy(possible, (each) => (each.isGuess ? keyOf(each) : each.name));
+  const arms = [...groups.values()].flatMap((group) =>
+    routesOf(group[0] as MessageClass).map(({ destinations, kernels }) =>
+      destinations
+        .flatMap((each) => (each === 'sync' ? handleOneOf(dispatch, group) : send(dispatch, group, each)))
+        .map((node) => (kernels === undefined ? node : inKernels(node, kernels))),
     ),
   );
   return widened.some((each) => each.length === 0) ? [...arms, unknownMessage(dispatch)] : arms;
+}
+
+/** Marks a send, or the calls of handlers, as taking place in only some kernels. */
+function inKernels(node: Node, kernels: readonly number[]): Node {
+  if (node.kind === 'choice')
+    return { ...node, arms: node.arms.map((arm) => arm.map((each) => inKernels(each, kernels))) };
+  return node.kind === 'publish' || node.kind === 'call' ? { ...node, kernels } : node;
 }
 
 /** With more candidate classes than this, a declared type such as `Command` does not tell which handler runs. */
@@ -153,8 +175,9 @@ function handleOneOf(dispatch: Dispatch, classes: readonly MessageClass[]): read
 function destinationsOf(
   { messenger, connections }: SymfonySettings,
   transports: readonly (string | null)[],
+  kernel: Pick<MessengerSettings, 'transports'> = messenger,
 ): readonly Destination[] {
-  const all = new Set(transports.map((name) => destinationOf(messenger, name, connections[0])));
+  const all = new Set(transports.map((name) => destinationOf(kernel, name, connections[0])));
   if (all.has('broker')) all.delete('same-database');
   return all.size === 0 ? ['sync'] : [...all];
 }
@@ -260,7 +283,7 @@ export function sendForLibrary(
   const asyncDestination = (some: readonly MessageClass[]): Exclude<Destination, 'sync'> | undefined =>
     destinationsOf(
       settings,
-      some.flatMap((each) => transportsOf(state, settings.messenger, each)),
+      routingsOf(settings, frame.file).flatMap((kernel) => some.flatMap((each) => transportsOf(state, kernel, each))),
     ).find((each) => each !== 'sync');
   const destination = asyncDestination(classes);
   if (destination === undefined) return;

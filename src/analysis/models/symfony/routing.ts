@@ -1,5 +1,6 @@
 /** Resolves the classes of a Symfony Messenger message and the transports that they are routed to. */
-import type { MessengerSettings } from '../../../ir/symfony-settings.js';
+import type { KernelRouting, MessengerSettings, SymfonySettings } from '../../../ir/symfony-settings.js';
+import { isInFolder } from '../../../workspace/paths.js';
 import { alternatives, UNKNOWN, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
 import { classesLeftOut, instanceOf } from '../../interpreter/instances.js';
@@ -80,10 +81,16 @@ export function callGetter(
 /** Where a message goes. `sync`: it is handled at once. `same-database`: a Doctrine transport on the default connection. */
 export type Destination = 'sync' | 'broker' | 'same-database';
 
+/** Returns the routings of the kernels that may run a file. Code in the folder of an application runs only in that. */
+export function routingsOf({ routings }: SymfonySettings, file: string): readonly KernelRouting[] {
+  const own = routings.filter(({ folder }) => folder !== null && isInFolder(file, folder));
+  return own.length > 0 ? own : routings;
+}
+
 /** Returns the transports of a class as Messenger's SendersLocator does: a wildcard and then `#[AsMessage]` are fallbacks. */
 export function transportsOf(
   state: InterpreterState,
-  { routing }: MessengerSettings,
+  { routing }: Pick<MessengerSettings, 'routing'>,
   { name, ancestors }: Pick<MessageClass, 'name' | 'ancestors'>,
 ): readonly string[] {
   const routed = [...ancestors.keys()].flatMap((type) => routing.get(type) ?? []);
@@ -106,7 +113,7 @@ function attributeTransports(state: InterpreterState, { declaration }: Ancestor)
 
 /** Classifies a transport as synchronous, a broker or the same database. An unknown DSN counts as a broker. */
 export function destinationOf(
-  { transports }: MessengerSettings,
+  { transports }: Pick<MessengerSettings, 'transports'>,
   name: string | null,
   defaultConnection = 'default',
 ): Destination {

@@ -24,7 +24,9 @@ function queuedClassesOf(state: InterpreterState, handler: Listener): readonly s
   const isAsync = (transport: string): boolean => destinationOf(settings.messenger, transport) !== 'sync';
   if (source !== undefined) return isAsync(source) ? classes : [];
   const routed = classes.filter((name) =>
-    transportsOf(state, settings.messenger, { name, ancestors: ancestorsByName(state, file, name) }).some(isAsync),
+    settings.routings.some((kernel) =>
+      transportsOf(state, kernel, { name, ancestors: ancestorsByName(state, file, name) }).some(isAsync),
+    ),
   );
   if (routed.length > 0) return routed;
   // Without routing, a dispatch may still name a transport in a stamp, or another service may send the message.
