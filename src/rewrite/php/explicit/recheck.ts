@@ -18,11 +18,10 @@ import {
 } from '../reading/source/nodes.js';
 import { PhpCode } from '../reading/trace/code.js';
 import { mayLoadCollection } from '../reading/trace/collections.js';
-import { flushListeners } from '../reading/trace/flush-listeners.js';
 import { findFlushObserver } from '../reading/trace/observing-bundles.js';
 import { findOutboxCalls } from '../reading/trace/regions.js';
 import { levelsOf, type Level, type TraceStep } from '../reading/trace/steps.js';
-import { traceBody } from '../reading/trace/traces.js';
+import { traceBody, traceFlushListeners } from '../reading/trace/traces.js';
 import { findVarying } from './dispatches.js';
 import { breaksAfterDeadlock, findInsertIdReader } from './mysql.js';
 import { findEarlyFailure, findEarlyListenersCall, staysInProcess } from './surroundings.js';
@@ -69,7 +68,8 @@ export function recheckExplicitForm(
   if (transaction === undefined) return [];
   const observer = findFlushObserver(code);
   // The rewrite for `doctrine://` asks about the calls of the project's own listeners.
-  const call = observer === null ? store && describeListenersCall(code) : `a listener of ${observer}`;
+  const call =
+    observer === null ? store && describeListenersCall(code, { file, node: method }) : `a listener of ${observer}`;
   if (call != null) return toFault('observed-flush', transaction, call);
   const opener = { file, node: transaction };
   const isJoined = (level: Level): boolean => level.file === file && contains(transaction, level.node);
@@ -95,11 +95,9 @@ function describeUnfitStamps({ file, node }: Located, dispatches: readonly PhpNo
     : null;
 }
 
-function describeListenersCall(code: PhpCode): string | null {
+function describeListenersCall(code: PhpCode, handler: Located): string | null {
   const isNoticed = (step: TraceStep): boolean => /^(?:throw|read)$/.test(step.kind) || !staysInProcess(code, step);
-  const late = flushListeners(code, 'postFlush')
-    .flatMap((listener) => traceBody(code, listener))
-    .find(isNoticed);
+  const late = traceFlushListeners(code, handler).find(isNoticed);
   const call = late ?? findEarlyListenersCall(code, false);
   return call === undefined ? null : describe(call);
 }

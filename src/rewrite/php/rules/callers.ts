@@ -3,9 +3,7 @@
  * decides when a stored message commits. The second is a hazard: if a caller runs
  * `$service->place($order); $em->flush();`, a scope in `place` would commit the message before its write.
  */
-import type { Analysis } from '../../../analysis/analysis.js';
 import { transactionsOf, type ResolvedCall, type TransactionSite } from '../../../core/finding.js';
-import { oncePerObject } from '../../../core/memo.js';
 import { isSameSpan } from '../../../core/place.js';
 import { sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import {
@@ -13,38 +11,19 @@ import {
   describe,
   findOwn,
   isCall,
-  isClosure,
-  isFunction,
   nameOf,
   ofType,
   spanOf,
   type Located,
 } from '../reading/source/nodes.js';
 import { isOneWriteScope, RUNS_TRANSACTION } from '../reading/trace/actions.js';
+import { callsOf, methodAround } from '../reading/trace/call-graph.js';
 import type { PhpCode } from '../reading/trace/code.js';
 import { handlesInTransaction } from '../reading/trace/routing.js';
 import { isWrite, rootOf } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
 import { mayLeaveFlush } from './flushes.js';
 import { describeSubject, type Plan, type ScopePlan } from './plan-state.js';
-
-/** The call graph reversed: the calls of each function, keyed by its file and end offset. */
-const callsByCallee = oncePerObject((analysis: Analysis) =>
-  Map.groupBy(
-    [...analysis.calls()].flatMap((call) =>
-      [
-        ...(call.callee.kind === 'project' ? call.callee.functions : []),
-        ...(call.deliveries ?? []).flatMap(({ listeners }) => listeners),
-      ].map(({ span }) => ({ call, callee: `${span.file}:${span.end}` })),
-    ),
-    ({ callee }) => callee,
-  ),
-);
-
-/** Returns the calls that run a function, directly or as a listener. */
-export function callsOf(code: PhpCode, { file, node }: Located): readonly ResolvedCall[] {
-  return (callsByCallee(code.context.analysis).get(`${file.path}:${node.end}`) ?? []).map(({ call }) => call);
-}
 
 /** Returns the transactions that a caller, a middleware or a flush may have open around a region. */
 export function findOuterTransactions({ steps, findings }: ScopePlan): readonly TransactionSite[] {
@@ -53,12 +32,6 @@ export function findOuterTransactions({ steps, findings }: ScopePlan): readonly 
     .flatMap(({ writes }) => writes.flatMap(transactionsOf))
     .filter((site) => site !== null)
     .filter((site) => !own.some((span) => isSameSpan(span, site.span)));
-}
-
-/** Returns the method or named function that a node is in. */
-export function methodAround({ file, node }: Located): Located | undefined {
-  const method = ancestorsOf(node).find((each) => isFunction(each) && !isClosure(each));
-  return method && { file, node: method };
 }
 
 /**

@@ -9,7 +9,7 @@ import { sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { argumentValues, describe, type Located } from '../reading/source/nodes.js';
 import type { PhpCode } from '../reading/trace/code.js';
 import { assignedValues } from '../reading/trace/types.js';
-import { callsOf, methodAround } from './callers.js';
+import { callsOf, methodAround } from '../reading/trace/call-graph.js';
 import type { ScopePlan } from './plan-state.js';
 
 /** Refuses if the way to a write or a publish has such a dispatch, and the region may run inside a bus. */

@@ -3,7 +3,8 @@
  * announce no write, so a write that fails must not drop them.
  */
 import { fieldOf } from '../../../frontends/php/syntax.js';
-import { findRethrowingCaller, findOuterTransactions, methodAround } from './callers.js';
+import { methodAround } from '../reading/trace/call-graph.js';
+import { findRethrowingCaller, findOuterTransactions } from './callers.js';
 import { isToOwnDatabase } from './own-database.js';
 import type { ScopePlan } from './plan-state.js';
 import { leavesFunction } from '../reading/source/flow.js';

@@ -19,7 +19,7 @@ import { isUnknownCall } from '../reading/trace/external-calls.js';
 import { outsideEffectOf } from '../reading/trace/outside-effects.js';
 import { caughtTypes, isWrite, rethrows, rootOf, type TraceStep } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
-import { callsOf, methodAround } from './callers.js';
+import { callsOf, methodAround } from '../reading/trace/call-graph.js';
 import { SEND_ERRORS } from './sends.js';
 
 /**

@@ -9,7 +9,7 @@ import { classNameOf } from '../../../frontends/php/names.js';
 import { childOfType, childrenOfType, fieldOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { PHP_KEEP, PHP_CLOSE, closedText } from '../../engine/questions/errors.js';
 import type { Decision } from '../../engine/verdict.js';
-import { callsOf, methodAround } from '../rules/callers.js';
+import { callsOf, methodAround } from '../reading/trace/call-graph.js';
 import { flushesAfterRequest } from '../rules/late-flushes.js';
 import { isCommittedBetween } from '../rules/partial-commits.js';
 import { answerTo, idOf, type ScopePlan } from '../rules/plan-state.js';

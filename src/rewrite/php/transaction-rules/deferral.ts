@@ -4,7 +4,7 @@
  * depends on them. A deferral is such a statement with its traced steps.
  */
 import { childrenOfType, type PhpNode } from '../../../frontends/php/syntax.js';
-import { methodAround } from '../rules/callers.js';
+import { methodAround } from '../reading/trace/call-graph.js';
 import { followsOpenWrite, statementsAround, type Deferral } from '../rules/partial-commits.js';
 import type { ScopePlan } from '../rules/plan-state.js';
 import { isImplemented } from '../rules/implementations.js';

@@ -10,7 +10,19 @@ import { oncePerService, type PhpCode } from './code.js';
 
 const FLUSH_EVENTS = ['preFlush', 'onFlush', 'postFlush'] as const;
 
-type FlushEvent = (typeof FLUSH_EVENTS)[number] | `${'pre' | 'post'}${'Persist' | 'Update' | 'Remove'}`;
+/** The events that come before `postFlush`. */
+export const EARLIER_EVENTS = [
+  'prePersist',
+  'preRemove',
+  'preFlush',
+  'onFlush',
+  'preUpdate',
+  'postPersist',
+  'postUpdate',
+  'postRemove',
+] as const;
+
+type FlushEvent = (typeof EARLIER_EVENTS)[number] | 'postFlush';
 
 const listenersByEvent = oncePerService((code) => oncePerText((event) => findListeners(code, event)));
 

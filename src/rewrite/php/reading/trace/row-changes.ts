@@ -4,11 +4,23 @@
  * is the source text of what selects a row, such as `$from`.
  */
 import { oncePerObject } from '../../../../core/memo.js';
+import { classNameOf } from '../../../../frontends/php/names.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
 import { findReadTables, findWrite, isUpsert, lockingOf, type SqlWrite } from '../../../../sql/statements.js';
 import { toTableKey } from '../../../engine/shared-transaction.js';
-import { ancestorsOf, argumentValues, contains, findAll, isLoop, nameOf, parameterNames } from '../source/nodes.js';
+import {
+  ancestorsOf,
+  argumentValues,
+  contains,
+  findAll,
+  isLoop,
+  isMethodCall,
+  isName,
+  nameOf,
+  ownPropertyName,
+  parameterNames,
+} from '../source/nodes.js';
 import { classAround, type PhpClass } from '../source/project.js';
 import type { PhpCode } from './code.js';
 import { isEntity } from './entities.js';
@@ -65,10 +77,8 @@ export function findRowChanges(
  */
 function readEntityChange(code: PhpCode, change: TraceStep, step: TraceStep | undefined): RowChange | null {
   const property = assignedProperty(change.node);
-  const operation = property === undefined ? nameOf(change.file, change.node) : 'assignment';
-  const isPersist = operation === 'persist';
-  const isOnManager = /^(?:persist|remove)$/.test(operation);
-  const node = isOnManager ? argumentValues(change.node)[0] : fieldOf(property ?? change.node, 'object');
+  const isPersist = property === undefined && nameOf(change.file, change.node) === 'persist';
+  const node = changedObjectOf(change);
   if (step === undefined || node === undefined) return null;
   const origins = originsOf({ frame: change.frame, file: change.file, node });
   const origin = origins.at(-1) ?? change;
@@ -90,6 +100,40 @@ function readEntityChange(code: PhpCode, change: TraceStep, step: TraceStep | un
   const source = origins.findLast((each) => sourceOf(each.file, each.node) === '$this')?.frame.caller ?? change;
   const columns = property === undefined ? [] : [sourceOf(change.file, fieldOf(property, 'name'))];
   return { source, step, kind: isPersist ? 'insert' : 'update', table, keys: () => [key()], columns, entity, text };
+}
+
+function changedObjectOf({ file, node }: Level): PhpNode | undefined {
+  const property = assignedProperty(node);
+  const isOnManager = property === undefined && /^(?:persist|remove)$/.test(nameOf(file, node));
+  return isOnManager ? argumentValues(node)[0] : fieldOf(property ?? node, 'object');
+}
+
+/** Returns the class of the entity that a step changes, if a declaration, a `new` or a `find` shows it. */
+export function findChangedEntity(code: PhpCode, change: TraceStep): string | null {
+  const node = changedObjectOf(change);
+  if (node === undefined) return null;
+  // A collection belongs to the entity that has it.
+  const holder = ownPropertyName(change.file, node) === null ? [] : (fieldOf(node, 'object') ?? []);
+  const isOnCollection =
+    isMethodCall(change.node) && /^(?:add|removeElement|clear|set)$/.test(nameOf(change.file, change.node));
+  for (const origin of [node, isOnCollection ? holder : []]
+    .flat()
+    .flatMap((each) => originsOf({ ...change, node: each }))) {
+    const entity = code.project.findClass(typeOf(code, origin) ?? findLoadedClass(origin) ?? '');
+    if (entity !== null && isEntity(code, entity)) return entity.name;
+  }
+  return null;
+}
+
+/** Returns `Boat` for `$em->find(Boat::class, $id)` and `$em->getRepository(Boat::class)->findOneBy(…)`. */
+function findLoadedClass({ file, node }: Level): string | null {
+  if (!isMethodCall(node) || !/^(?:find|findOneBy|getReference)$/.test(nameOf(file, node))) return null;
+  const receiver = fieldOf(node, 'object');
+  const [given] = argumentValues(
+    receiver !== undefined && nameOf(file, receiver) === 'getRepository' ? receiver : node,
+  );
+  const [name] = given?.type === 'class_constant_access_expression' ? given.children : [];
+  return name !== undefined && isName(name) ? classNameOf(file, name) : null;
 }
 
 const CREATION = /^(?:object_creation|scoped_call)_expression$/;

@@ -8,6 +8,8 @@ import type { PhpNode } from '../../../../frontends/php/syntax.js';
 import { bodyOf, type Located } from '../source/nodes.js';
 import type { Region } from '../source/region.js';
 import { oncePerService, type PhpCode } from './code.js';
+import { flushListeners } from './flush-listeners.js';
+import { withoutIdleListeners } from './idle-listeners.js';
 import type { TraceStep } from './steps.js';
 import { MAXIMUM_COST, refuseAsTooLarge, trace, type Trace } from './tracer.js';
 
@@ -46,13 +48,22 @@ export function surveyFrom(code: PhpCode, fn: Located, offset: number): readonly
   }
 }
 
+/** Returns what the `postFlush` listeners do when a function flushes. */
+export function traceFlushListeners(code: PhpCode, fn: Located): readonly TraceStep[] {
+  return flushListeners(code, 'postFlush').flatMap((listener) => listRunning(code, fn, traceBody(code, listener)));
+}
+
+function listRunning(code: PhpCode, fn: Located, steps: readonly TraceStep[]): readonly TraceStep[] {
+  return withoutIdleListeners(code, fn, steps, (each) => sharedSurvey(code, each).steps);
+}
+
 /**
  * Adds a trace's cost to the plan's total, and refuses above the limit. A cached trace costs as much as a new one, so
  * that a verdict does not depend on what was planned before.
  */
 function charge(code: PhpCode, fn: Located, { steps, cost }: Trace): readonly TraceStep[] {
   if ((usedBy(code).cost += cost) > MAXIMUM_COST) refuseAsTooLarge(fn);
-  return steps;
+  return listRunning(code, fn, steps);
 }
 
 function sharedSurvey(code: PhpCode, { file, node: fn }: Located): Trace {

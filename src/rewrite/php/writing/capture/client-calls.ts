@@ -9,7 +9,7 @@ import { shortName } from '../../../../ir/php.js';
 import type { ClientRoute } from '../../../../outbox-code/symfony/client-route.js';
 import { BEAR_DUPLICATES, clientDuplicatesText } from '../../../engine/questions/messages.js';
 import { questionId } from '../../../engine/verdict.js';
-import { methodAround } from '../../rules/callers.js';
+import { methodAround } from '../../reading/trace/call-graph.js';
 import { checkPortInKernels } from '../../rules/kernels.js';
 import type { ScopePlan } from '../../rules/plan-state.js';
 import { SEND_ERRORS, useOf } from '../../rules/sends.js';
