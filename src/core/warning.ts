@@ -12,7 +12,9 @@ export type WarningReason =
   /** It answers the device whose message is being handled. */
   | 'reply'
   /** It is made from the answer of an outside call, and the write comes later and uses none of its data. */
-  | 'outside-call';
+  | 'outside-call'
+  /** The write or the message is made at times by a function that is called for its answer, and no data joins them. */
+  | 'side-effect';
 
 /** Why a finding that would be an error is only a warning. Its place is that of the evidence. */
 export interface Warning extends Place {

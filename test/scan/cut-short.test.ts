@@ -26,3 +26,20 @@ ${steps.join('\n')}
     expect.objectContaining({ line: 4, hint: expect.stringContaining("'close'") }),
   );
 });
+
+it('does not call a publish safe that lies more calls below its write than are followed', () => {
+  const depth = 70;
+  const source = `import type { Channel } from 'amqplib';
+import type { Pool } from 'pg';
+export async function close(db: Pool, channel: Channel) {
+  await db.query('UPDATE years SET closed = true');
+  down0(channel);
+}
+${Array.from({ length: depth }, (_, at) => `function down${at}(channel: Channel) { down${at + 1}(channel); }`).join('\n')}
+function down${depth}(channel: Channel) { channel.publish('books', 'year.closed', Buffer.from('1')); }
+`;
+  const manifest = JSON.stringify({ dependencies: { amqplib: '*', pg: '*' } });
+  const { result } = analyse(memoryWorkspace({ 'package.json': manifest, 'src/close.ts': source }), defaultConfig);
+  expect(result.safe).toEqual([]);
+  expect(result.unresolved).toContainEqual(expect.objectContaining({ line: 7 + depth }));
+});

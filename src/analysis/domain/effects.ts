@@ -284,11 +284,12 @@ export type Node =
   /** Runs after the commit of this transaction, or else of the ambient one. */
   | { readonly kind: 'deferred'; readonly body: readonly Node[]; readonly transaction: TransactionRef }
   | CallNode
-  /** `label`: the one arm is a block that is left by its name. */
+  /** `label`: the one arm is a block that is left by its name. `isOnAmount`: it asks how many items there are. */
   | {
       readonly kind: 'choice';
       readonly arms: readonly (readonly Node[])[];
       readonly isSwitch?: boolean;
+      readonly isOnAmount?: boolean;
       readonly label?: string;
     }
   /** `rows`: the entity or table whose rows it goes over. `hasItems`: each round is about something else. `isEndless`: nothing gets out of it. `readAt`: where its function reads the rows. */
@@ -320,13 +321,14 @@ export type Node =
   | { readonly kind: 'unawaited'; readonly body: readonly Node[]; readonly until: string | null }
   /** That is done now; null: all that was started is. */
   | { readonly kind: 'settled'; readonly until: string | null }
-  /** `says`: what is returned says how it went; `passes`: it is what this call has returned. */
+  /** `says`: what is returned says how it went; `passes`: it is what this call has returned; `isEmpty`: it is nothing, or a failure. */
   | {
       readonly kind: 'exit';
       readonly by: 'return' | 'throw' | 'break' | 'continue';
       readonly label?: string;
       readonly says?: ReadonlyMap<string, boolean>;
       readonly passes?: CallNode;
+      readonly isEmpty?: boolean;
     }
   /** On this path a call returned something of which this is so: it went only the ways that say that. */
   | { readonly kind: 'answered'; readonly call: CallNode; readonly name: string; readonly is: boolean }

@@ -169,7 +169,8 @@ let scopesMade = 0;
 
 /** What the names of a scope stand for; the mark changes with any of them. */
 export class Names extends Map<string, Value> {
-  private readonly id = (scopesMade += 1);
+  /** Later scopes have higher ones. */
+  readonly id = (scopesMade += 1);
   private changes = 0;
 
   get mark(): string {

@@ -21,10 +21,11 @@ import { busState } from '../models/bus/state.js';
 import { outboxEventsOf } from '../models/libraries/outbox-events.js';
 import { scopeCallsOf } from '../models/libraries/scope-calls.js';
 import { nearest } from '../symbols/candidates.js';
-import { spanKey } from '../symbols/keys.js';
+import { functionKey, spanKey } from '../symbols/keys.js';
 import { togetherIn } from '../symbols/processes.js';
 import type { Program } from '../symbols/program.js';
 import { lowerFinding } from '../warnings/lower.js';
+import { sideEffectsIn } from '../warnings/side-effects.js';
 import { isAboutWriteIn } from './caller-writes.js';
 import { deliveryOf } from './delivery.js';
 import { runEntries } from './entries.js';
@@ -108,8 +109,11 @@ export function analyseProgram({
     slice,
   });
   const groups = findingGroups(
-    isAboutWriteIn(program),
-    isShortcutIn(program),
+    {
+      isAboutWrite: isAboutWriteIn(program),
+      isShortcut: isShortcutIn(program),
+      findSideEffect: isJavaScript ? sideEffectsIn(state) : () => null,
+    },
     scopeCallsOf(state),
     state.disabledHeuristics,
   );
@@ -135,6 +139,11 @@ export function analyseProgram({
     disabledHeuristics: state.disabledHeuristics,
     findUnseenCaller,
     findOutsideCaller: outsideCallers(state, entries),
+    isUnfollowed: ({ span }) => state.unfollowed.has(spanKey(span)),
+    isOnlyStored: ({ file, span }) => {
+      const key = functionKey(file, program.functionAt(span)?.id ?? -1);
+      return state.storedCallbacks.has(key) && !state.called.has(key);
+    },
   });
   const staged = applyScopes(
     // `withInbox` records the delivery and then calls the work, whose publishes are the subscriber's own matter.

@@ -35,6 +35,7 @@ import { findHook, ormHooks, withHookedWrite } from '../models/orm/hooks.js';
 import { withPossibleFlush } from '../models/orm/unit-of-work.js';
 import type { Around } from '../paths/around.js';
 import { condenser, mayPublish } from '../paths/condense.js';
+import { followingHandlersOnce } from '../paths/known-handlers.js';
 import { followingLookupsOnce } from '../paths/lookups.js';
 import { passingOn } from '../paths/passing-on.js';
 import type { Walk } from '../paths/walk-result.js';
@@ -91,6 +92,7 @@ export function runEntries(state: InterpreterState, groups: FindingGroups, onPro
   /** Functions behind entries, and those of them whose entry was followed to its end. */
   const [reached, followed, withEffects] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const [markReached, markFollowed] = [markerOf(reached, withEffects), markerOf(followed)];
+  const markUnfollowed = markerOf(state.unfollowed);
   const note = (file: string, nodes: readonly Node[], isCut: boolean): void =>
     guarded(
       state,
@@ -133,6 +135,7 @@ export function runEntries(state: InterpreterState, groups: FindingGroups, onPro
     groups.add(walkedEntry, pairs.map(withLateSend));
     if (isShared) return true;
     walked.push(walkedEntry);
+    if (rest.isCut) markUnfollowed(nodes);
     return rest.isCut && walkEntry(ref, entry, nodes, { isShared: true });
   };
   for (const { ref, nodes, isCut } of modules) {
@@ -281,8 +284,9 @@ function aroundOf(state: InterpreterState, candidates: readonly Candidate[]): Ar
     deliver,
     hasOutboxEvents: outboxEventsOf(state).size > 0,
     isInDoubt,
-    bodyToFollow:
-      state.isJavaScript || state.disabledHeuristics.has(LOOKUP_FUNCTION.id)
+    bodyToFollow: state.isJavaScript
+      ? followingHandlersOnce()
+      : state.disabledHeuristics.has(LOOKUP_FUNCTION.id)
         ? ({ body }) => body
         : followingLookupsOnce(),
     condensed: condenser(isInDoubt),

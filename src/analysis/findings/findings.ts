@@ -22,6 +22,8 @@ import { isOnlyDeclared } from '../interpreter/transaction-handles.js';
 import type { Walk } from '../paths/walk-result.js';
 import { spanKey } from '../symbols/keys.js';
 import type { WaySpans } from '../warnings/lower.js';
+import type { FindSideEffect, SideEffect } from '../warnings/side-effects.js';
+import { toWarning, withoutSideEffects } from './announced.js';
 import type { IsAboutWrite } from './caller-writes.js';
 import { atDepths, depthsOf, isCallersWrite, meetingDepth } from './depths.js';
 import { whereWritten } from './kept-callbacks.js';
@@ -59,6 +61,8 @@ interface Group {
   /** In every run, only a setting puts the publish in the place of a write to the project's own outbox. */
   isShortcut: boolean;
   logWrites?: readonly Span[];
+  /** Set if in no run the message announces a write. */
+  sideEffect?: SideEffect;
 }
 
 /** What all entries are found to do wrong, as far as they were added. */
@@ -73,8 +77,11 @@ export interface FindingGroups {
 
 /** Starts with none. */
 export function findingGroups(
-  isAboutWrite: IsAboutWrite,
-  isShortcut: IsShortcut,
+  {
+    isAboutWrite,
+    isShortcut,
+    findSideEffect,
+  }: { readonly isAboutWrite: IsAboutWrite; readonly isShortcut: IsShortcut; readonly findSideEffect: FindSideEffect },
   scopeCalls: ScopeCalls,
   disabled: DisabledHeuristics,
 ): FindingGroups {
@@ -92,19 +99,20 @@ export function findingGroups(
       for (const publish of entry.walk.publishes) {
         if (publish.effect.isRequest || !pairsOf.has(publish)) continue;
         for (const found of whereWritten(publish, (pairsOf.get(publish) ?? []).filter(isOneOperation))) {
+          const handlerOf = (depth: number): Span => handlerAt(entry, found.publish.stack, depth).span;
           const { announced, logged } = splitPairs(found.pairs, scopeCalls, disabled);
-          const met = { ...found, pairs: announced };
+          const met = { ...found, ...withoutSideEffects(announced, findSideEffect, handlerOf) };
           const add = (own: { depth: number; pairs: readonly Pair[] }): Group => {
-            const group = addTo(groups, entry, met.publish, own);
+            const group = addTo(groups, entry, met.publish, { ...own, sideEffect: met.sideEffect });
             if (logged.length > 0) group.logWrites = logged.map(({ write }) => write.effect.span);
             group.isShortcut &&= isShortcut(publish, entry.walk.publishes);
             return group;
           };
           const { depths, isSettled } = depthsOf(met.pairs);
-          const handlerOf = (depth: number): Span => handlerAt(entry, met.publish.stack, depth).span;
           for (const pair of logged)
             loggers.add(settledKey(met.publish.effect, { span: handlerOf(meetingDepth(pair)) }));
-          if (isSettled) settled.add(settledKey(met.publish.effect, { span: handlerOf(depths[0] as number) }));
+          if (isSettled && met.sideEffect === undefined)
+            settled.add(settledKey(met.publish.effect, { span: handlerOf(depths[0] as number) }));
           for (const each of atDepths(met.pairs, depths, handlerOf)) add(each);
           const innermost = depths[0] as number;
           // The nearest caller that writes: the functions between it and the helper are wrappers.
@@ -159,11 +167,19 @@ export function findingGroups(
           const finding = toFinding(group, source, ordinals, scopeCalls);
           const all = [group, ...(dropped.get(toCallKey(group)) ?? [])];
           groupsById.set(finding.id, all);
-          return withJobs(finding, all);
+          return withJobs(withSideEffect(finding, all), all);
         })
         .sort(byPlace);
     },
   };
+}
+
+/** Lowers an error to a warning if on none of its ways the message announces a write. */
+function withSideEffect(finding: Finding, groups: readonly Group[]): Finding {
+  const sideEffect = groups.every((group) => group.sideEffect !== undefined) ? groups[0]?.sideEffect : undefined;
+  return sideEffect === undefined || finding.severity !== 'error'
+    ? finding
+    : { ...finding, severity: 'warning', warning: toWarning(sideEffect) };
 }
 
 /** Adds the job names of all the ways to publish that a finding stands for. */
@@ -189,7 +205,7 @@ function addTo(
   groups: Map<string, Group>,
   entry: EntryWalk,
   publish: Occurrence<PublishEffect>,
-  { depth, pairs }: { depth: number; pairs: readonly Pair[] },
+  { depth, pairs, sideEffect }: Pick<Group, 'depth' | 'sideEffect'> & { readonly pairs: readonly Pair[] },
 ): Group {
   const [exact, near] = groupKeys(entry, publish, depth);
   const known = groups.get(exact) ?? groups.get(near);
@@ -202,7 +218,9 @@ function addTo(
     pairs: [],
     known: new Map(),
     isShortcut: true,
+    sideEffect,
   };
+  if (sideEffect === undefined) group.sideEffect = undefined;
   if (group.entry === entry && group.depth === depth && publish.stack.length < group.publish.stack.length)
     shorten(group, publish);
   // Another class may publish another event there: a witness tells that of its own write.

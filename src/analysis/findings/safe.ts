@@ -1,4 +1,4 @@
-import { OUTBOX, type Finding, type SafePublish, type SafeReason } from '../../core/finding.js';
+import { OUTBOX, type Finding, type FunctionRef, type SafePublish, type SafeReason } from '../../core/finding.js';
 import type { DisabledHeuristics, HeuristicId } from '../../core/heuristic.js';
 import { mergeJobs, type JobNames } from '../../core/jobs.js';
 import { oncePerObject } from '../../core/memo.js';
@@ -25,6 +25,10 @@ interface Judgements {
   readonly disabledHeuristics: DisabledHeuristics;
   readonly findUnseenCaller: FindUnseenCaller;
   readonly findOutsideCaller: FindOutsideCaller;
+  /** Whether some call of a function lies beyond a limit of the analysis. */
+  readonly isUnfollowed: (ref: FunctionRef) => boolean;
+  /** Whether a closure is put into a list or a map, and no code is seen to run it. */
+  readonly isOnlyStored: (ref: FunctionRef) => boolean;
 }
 
 /** A publish that is neither a finding nor proved safe. */
@@ -38,7 +42,8 @@ export interface Undecided {
     | { readonly kind: 'unseen-caller'; readonly callee: string; readonly gap: Gap }
     | { readonly kind: 'outside-caller'; readonly hint: string; readonly unpaired: SafePublish }
     | { readonly kind: 'cut-short'; readonly entry: string }
-    | { readonly kind: 'across-rounds' | 'distant-write' };
+    | { readonly kind: 'unfollowed'; readonly callee: string }
+    | { readonly kind: 'across-rounds' | 'distant-write' | 'stored-callback' };
 }
 
 /** The publishes that are no findings. No place is in both lists. */
@@ -110,7 +115,7 @@ function toSafe(
 function doubtfulPlaces(
   entries: readonly EntryWalk[],
   findPlace: (publish: Occurrence<PublishEffect>) => Undecided['place'] | null,
-  { findUnseenCaller, findOutsideCaller }: Judgements,
+  { findUnseenCaller, findOutsideCaller, isUnfollowed, isOnlyStored }: Judgements,
 ): ReadonlyMap<string, Undecided> {
   const places = new Map<string, Undecided>();
   const add = (publish: Occurrence<PublishEffect>, cause: Undecided['cause']): void => {
@@ -119,20 +124,23 @@ function doubtfulPlaces(
   };
   for (const { walk } of entries)
     for (const [publish, { effect }] of walk.doubted) add(publish, { kind: 'doubt', doubt: effect });
-  for (const { walk, ref } of entries)
+  for (const { walk, ref, isCut } of entries)
     for (const publish of walk.publishes) {
       if (walk.acrossRounds.has(publish.effect)) add(publish, { kind: 'across-rounds' });
-      const callee =
-        [ref, ...publish.stack.map((call) => call.callee)].find((each) => findUnseenCaller(each) !== undefined) ?? ref;
+      if (isOnlyStored(ref)) add(publish, { kind: 'stored-callback' });
+      const refs = [ref, ...publish.stack.map((call) => call.callee)];
+      const callee = refs.find((each) => findUnseenCaller(each) !== undefined) ?? ref;
       const gap = findUnseenCaller(callee);
       if (gap !== undefined) add(publish, { kind: 'unseen-caller', callee: callee.name, gap });
+      const unfollowed = isCut === true ? undefined : refs.find(isUnfollowed);
+      if (unfollowed !== undefined) add(publish, { kind: 'unfollowed', callee: unfollowed.name });
     }
   for (const { walk, ref } of entries.filter(({ isCut }) => isCut === true))
     for (const publish of walk.publishes) add(publish, { kind: 'cut-short', entry: ref.name });
   for (const entry of entries)
     for (const publish of entry.walk.publishes) {
       const place = findPlace(publish);
-      if (place === null || entry.walk.paired.has(publish)) continue;
+      if (place === null || entry.walk.paired.has(publish) || places.has(spanKey(place.span))) continue;
       const hint = findOutsideCaller(entry, publish);
       if (hint !== undefined)
         add(publish, { kind: 'outside-caller', hint, unpaired: toSafe(entry, publish, place, 'no-write') });

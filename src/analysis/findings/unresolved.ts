@@ -122,6 +122,18 @@ export function atPublish({ publish, place, cause }: Undecided): Unresolved {
         CUT_OFF,
         `'${cause.entry}' reaches more code than is followed. If the rest writes to the database, this is a dual write.`,
       );
+    case 'unfollowed':
+      return toUnresolved(
+        at,
+        CUT_OFF,
+        `A call of '${cause.callee}' lies beyond what is followed. If that caller writes to the database, this is a dual write.`,
+      );
+    case 'stored-callback':
+      return toUnresolved(
+        at,
+        'a callback is stored, and no code is seen to run it',
+        'This callback is stored, and no code is seen to run it. If it runs after a write, as after a commit, this is a dual write.',
+      );
     case 'across-rounds':
       return toUnresolved(at, IN_OTHER_ROUND, ACROSS_ROUNDS);
     case 'distant-write':

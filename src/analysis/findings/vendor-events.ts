@@ -1,5 +1,6 @@
 import { isBuiltin } from 'node:module';
 import type { FunctionRef } from '../../core/finding.js';
+import { oncePerObject } from '../../core/memo.js';
 import { isWithin, type Span } from '../../core/place.js';
 import type { Listening } from '../interpreter/listeners.js';
 import type { InterpreterState } from '../interpreter/state.js';
@@ -17,13 +18,16 @@ const OF_STREAMS = /^(?:data|end)$/;
 const OF_CLIENTS = /^(?:socket\.io(?:-client)?|ws|jquery)$/;
 const GLOBALS = /^(?:process|window|document)(?:\.|$)/;
 
+const listenersIn = oncePerObject(({ listeners }: InterpreterState) => Map.groupBy(listeners, ([, { file }]) => file));
+
 /** What the listeners on the way to a publish listen to, where no adapter models it. A listener that runs in place is known by the sites in it. */
 export function listenersOnWay(
   state: InterpreterState,
   refs: readonly FunctionRef[],
   sites: readonly Span[],
 ): readonly Listening[] {
-  return [...state.listeners].flatMap(([fact, listening]) => {
+  const inFiles = [...new Set(sites.map(({ file }) => file))].flatMap((file) => listenersIn(state).get(file) ?? []);
+  return inFiles.flatMap(([fact, listening]) => {
     const { file } = listening;
     const span = spanOf(file, fact);
     const isOnWay = sites.some((site) => isWithin(site, span)) && refs.some((ref) => isWithin(span, ref.span));

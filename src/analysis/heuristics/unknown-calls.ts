@@ -112,5 +112,8 @@ export const ROW_RETURNING_METHOD = byPattern(
 /** A method such as `afterCommit` runs its callback after the commit. */
 export const AFTER_COMMIT_METHOD = byPattern('after-commit-method', /^(?:after|on)(?:Transaction)?Commit$/);
 
+/** A list such as `postCommitCallbacks` is run after the commit. */
+export const AFTER_COMMIT_LIST = byPattern('after-commit-list', /(?:after|post|on)_?commit/i);
+
 /** A method such as `resolve` may ask a dependency injection container. */
 export const CONTAINER_METHOD = byPattern('container-method', /^(?:get|resolve|inject|make)/);

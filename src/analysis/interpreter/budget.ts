@@ -1,6 +1,7 @@
 // Limits the interpreter's steps for each entry (a function run with no caller). The limit shrinks as a service uses up steps.
 import type { FunctionRef } from '../../core/finding.js';
 import { nextEntry } from '../domain/lists.js';
+import { Names, type Scope } from '../domain/values.js';
 import { moduleRef } from '../symbols/keys.js';
 import type { AsyncContextState } from './async-context.js';
 import { recordFailure } from './internal-errors.js';
@@ -41,6 +42,17 @@ function budgetOf({ exhausted, spent }: Account): number {
   );
 }
 
+/** After this many steps, a service is too large to run its closures again for each entry. */
+const LARGE_SERVICE = 50_000;
+
+/**
+ * Whether the summaries of a closure in this scope are kept for later entries. In a large service they are, if an earlier entry has made
+ * the scope, as a factory's is. A small one can afford to see what the closure's lists and objects have gained since.
+ */
+export function outlivesEntry({ account, firstScope }: InterpreterState, { names }: Scope): boolean {
+  return account.spent > LARGE_SERVICE && names.id < firstScope;
+}
+
 /** Runs work that belongs to no entry, such as evaluating a module, on its own budget, so the result does not depend on the order of entries. */
 export function withOwnBudget<T>(state: InterpreterState, steps: number, work: () => T): T {
   const { budget } = state;
@@ -59,6 +71,7 @@ export function guarded<T>(state: InterpreterState, subject: string | FunctionRe
   state.account = state.accounts.getOrInsertComputed(state.serviceOf(file), emptyAccount);
   state.budget = state.initialBudget = budgetOf(state.account);
   state.closureSummaries.clear();
+  state.firstScope = new Names().id;
   state.asyncContext.values = EMPTY_ASYNC_CONTEXT;
   nextEntry(state.lists);
   try {

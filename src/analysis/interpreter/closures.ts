@@ -1,6 +1,6 @@
 // Creates closures, and records those that have not run or have escaped, so that they can be analysed later as entries.
 import { shortened } from '../domain/keys.js';
-import type { FunctionValue, Scope, Value } from '../domain/values.js';
+import { allAlternatives, type FunctionValue, type Scope, type Value } from '../domain/values.js';
 import { classKey, functionKey, MODULE } from '../symbols/keys.js';
 import type { Frame, InterpreterState } from './state.js';
 
@@ -47,6 +47,12 @@ export function handOver({ handedOver }: InterpreterState, escaping: Iterable<Va
     }
   };
   visit(escaping, 0);
+}
+
+/** Marks the closures among these values as kept in a list or a map. */
+export function noteStoredCallbacks(state: InterpreterState, values: readonly Value[]): void {
+  for (const value of allAlternatives(values))
+    if (value.kind === 'function' && value.scope !== null) state.storedCallbacks.add(functionKey(value.file, value.id));
 }
 
 /** Counts the variables in a closure's scopes whose values are known. */

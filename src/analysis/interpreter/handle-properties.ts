@@ -45,6 +45,10 @@ export function findHandleProperty(state: InterpreterState, handle: ExternalValu
   return value;
 }
 
+export function isListOnHandle(list: Value): boolean {
+  return listsOnHandles.has(list);
+}
+
 /** Returns the items that are added to a list, with callbacks marked if the list is a property of a handle. */
 export function markHandleCallbacks(list: Value, items: readonly Value[]): readonly Value[] {
   if (!listsOnHandles.has(list)) return items;

@@ -17,6 +17,7 @@ import { optionsOf } from './options.js';
 import { untilResolved } from './promises.js';
 import { hasNoEffects, pushCall, pushChange, pushEffectFreeCall, changeOfSetter } from './push-calls.js';
 import { functionRef, homeOf, lineAt, type Frame, type InterpreterState } from './state.js';
+import { withStatementOf } from './statement-classes.js';
 import { summarizeFunction } from './summaries.js';
 import { pushDoubt, pushLeftOut } from './unresolved-calls.js';
 
@@ -69,12 +70,13 @@ export function invoke(
   if (call.fact.args.some(({ kind }) => kind === 'function')) handOver(state, call.args);
   const isOwnBus = state.model.enter(state, frame, fn, call) === true; // the call publishes on the project's own bus
   const { recursions } = state;
-  const summary = summarizeFunction(state, {
+  const run = {
     value: fn,
     args: givenTo(fn, state.model.widen(state, call.args) ?? call.args),
     options: optionsOf(state, frame, { fn, call }),
     home,
-  });
+  };
+  const summary = withStatementOf(state, fn.self, () => summarizeFunction(state, run));
   frame.reads ||= summary.reads;
   const writes = hasKind(kindsOfCall(summary.nodes), 'write');
   // Two kinds of callback are run after the call: one beyond the callee's parameters, and one that it was never seen to call.

@@ -1,5 +1,6 @@
 // Models a JavaScript `Map`: `keyed` holds the values under known keys, `values` those under unknown keys, `declared` the value type.
 // `OF_THE_LANGUAGE` is an unknown value that comes from a built-in rather than from project code or a package.
+import { oncePerObject } from '../../core/memo.js';
 import { mayBeStatement } from '../domain/strings.js';
 import {
   addItem,
@@ -14,7 +15,8 @@ import {
 } from '../domain/values.js';
 import { classKey } from '../symbols/keys.js';
 import type { Call } from './calls.js';
-import { handOver } from './closures.js';
+import { handOver, noteStoredCallbacks } from './closures.js';
+import { findHandleProperty, setHandleProperty } from './handle-properties.js';
 import type { InterpreterState } from './state.js';
 import { noteStoredHandle } from './stored-handles.js';
 
@@ -43,10 +45,15 @@ export function callMap(
   const name = keyIdentity(key);
   switch (method) {
     case 'get':
-      return name === null ? anyValueIn(map) : valueUnder(map, name);
+      return (
+        (key.kind === 'external' ? findHandleProperty(state, key, nameOf(map)) : undefined) ??
+        (name === null ? anyValueIn(map) : valueUnder(map, name))
+      );
     case 'set':
       handOver(state, [value]); // a stored closure escapes: it may be called at any time
+      noteStoredCallbacks(state, [value]);
       noteStoredHandle(state, value);
+      setHandleProperty(state, key, [nameOf(map), value]);
       put(map, name, value);
       return map;
     case 'forEach':
@@ -55,6 +62,11 @@ export function callMap(
       return OF_THE_LANGUAGE;
   }
 }
+
+let mapsNamed = 0;
+
+/** What a map holds for a transaction's handle counts as a property of the handle, under this name: `afterCommit.set(tx, [])`. */
+const nameOf = oncePerObject<MapValue, string>(() => `[map ${(mapsNamed += 1)}]`);
 
 /** Returns the identity of a key that is a constant string or a class, or else null. */
 function keyIdentity(key: Value): string | null {

@@ -50,7 +50,7 @@ const COMMAND_LINES = new Set(['yargs', 'commander', 'cac', 'sade', '@caporal/co
 const COMMAND_METHODS: ReadonlySet<string> = new Set(['command', 'action']);
 
 /** Packages that offer tools to language models. Each tool runs separately, on request. */
-const TOOL_SERVERS = new Set(['@modelcontextprotocol/sdk', 'fastmcp']);
+const TOOL_SERVERS = new Set(['@modelcontextprotocol/sdk', '@modelcontextprotocol/server', 'fastmcp']);
 const TOOL_METHODS: ReadonlySet<string> = new Set([
   'tool',
   'registerTool',

@@ -1,7 +1,7 @@
 // Matches what a callee returns (`return { ok: false }`) with the caller's test (`if (!result.ok)`), so that impossible paths are dropped.
 import { oncePerObject } from '../../core/memo.js';
 import type { Expression, FileFacts, FunctionFact, Step } from '../../ir/facts.js';
-import { allSteps, dotted, visitSteps } from '../../ir/visit.js';
+import { allSteps, dotted, hasPart, visitSteps } from '../../ir/visit.js';
 import type { CallNode, Node } from '../domain/effects.js';
 import { FAILURE_FACTORY, FAILURE_TEST, SUCCESS_FACTORY, SUCCESS_TEST } from '../heuristics/control-flow.js';
 import type { ClassRef } from '../symbols/program.js';
@@ -43,6 +43,23 @@ export function outcomeOf(state: InterpreterState, file: string, e: Expression, 
       return null;
   }
 }
+
+/** Whether an outcome says that there is nothing, or that the call has failed. */
+export function isFailure(outcome: Outcome): boolean {
+  return [...outcome].some(([name, is]) => (is ? FAILURE_TEST.test(name) : name === ITSELF || SUCCESS_TEST.test(name)));
+}
+
+/** True for `null`, `[]` and `0`. */
+export function isEmptyLiteral(e: Expression): boolean {
+  if (e.kind === 'cast') return isEmptyLiteral(e.of);
+  if (e.kind === 'number') return e.value === 0;
+  return e.kind === 'array' ? e.items.length === 0 : e.kind === 'other' && e.parts.length === 0;
+}
+
+/** Whether a condition reads how many items a list or a set has. */
+export const asksForAmount = oncePerObject((test: Expression): boolean =>
+  hasPart(test, (e) => e.kind === 'member' && (e.name === 'length' || e.name === 'size')),
+);
 
 function outcomeOfCall(state: InterpreterState, file: string, callee: Expression, depth: number): Outcome | null {
   const name = dotted(callee);

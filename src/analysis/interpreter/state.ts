@@ -13,6 +13,7 @@ import type { ClassRef, Program } from '../symbols/program.js';
 import type { WrapperCache } from './aspects.js';
 import type { AsyncContextState } from './async-context.js';
 import type { Account } from './budget.js';
+import type { Cost } from './costly-functions.js';
 import type { Failure } from './internal-errors.js';
 import type { Listening } from './listeners.js';
 import type { Methods } from './model-methods.js';
@@ -117,6 +118,8 @@ interface Calls {
   readonly called: Set<string>;
   /** Closures that escape to unknown code, which may run them later. They become entries. */
   readonly handedOver: Map<string, FunctionValue>;
+  /** The keys of closures that are put into a list or a map. */
+  readonly storedCallbacks: Set<string>;
   /** The keys of functions that listen to the end of a response. */
   readonly runAtEnd: Set<string>;
   /** Functions that listen to an emitter that is not the project's. */
@@ -135,12 +138,17 @@ interface Limits {
   budget: number;
   /** The budget that the current entry started with. */
   initialBudget: number;
+  /** The id of the first scope that the current entry has made. */
+  firstScope: number;
+  readonly costs: Map<FunctionFact, Cost>;
   /** The steps that each service has spent, by its folder. */
   readonly accounts: Map<string, Account>;
   /** The account of the current entry's service. */
   account: Account;
   /** Functions with callees that were not followed, for lack of budget or depth. */
   cut: Map<string, FunctionRef>;
+  /** The spans of the functions behind a call that was not followed. */
+  readonly unfollowed: Set<string>;
   /** The number of calls that were not followed. */
   cuts: number;
   /** The number of recursive calls of closures that were not followed. */

@@ -21,7 +21,15 @@ import { evaluate, nameValue, withAccessSite } from './evaluate.js';
 import { asChoices } from './exclusive-tests.js';
 import { runLoop } from './loops.js';
 import { bind } from './parameters.js';
-import { callAt, outcomeOf, resultTestIn, type ResultTest } from './result-values.js';
+import {
+  asksForAmount,
+  callAt,
+  isEmptyLiteral,
+  isFailure,
+  outcomeOf,
+  resultTestIn,
+  type ResultTest,
+} from './result-values.js';
 import { emptyWrite, PRESENCE_OPERATORS, withoutWrite } from './row-count-tests.js';
 import type { Frame, InterpreterState } from './state.js';
 import { decideInstanceOf, decideIsArray } from './type-tests.js';
@@ -93,10 +101,11 @@ function returnedResult(
   state: InterpreterState,
   frame: Frame,
   value: Expression | null,
-): Pick<Extract<Node, { kind: 'exit' }>, 'says' | 'passes'> {
-  if (value === null) return {};
+): Pick<Extract<Node, { kind: 'exit' }>, 'says' | 'passes' | 'isEmpty'> {
+  if (value === null) return { isEmpty: true };
   const says = outcomeOf(state, frame.file, value);
-  if (says !== null) return { says };
+  if (says !== null) return { says, isEmpty: isFailure(says) };
+  if (isEmptyLiteral(value)) return { isEmpty: true };
   const passes = callAt(frame.nodes.slice(-2), value.kind === 'await' ? value.of : value);
   return passes === null ? {} : { passes };
 }
@@ -152,11 +161,12 @@ function runIf(state: InterpreterState, frame: Frame, step: Extract<Step, { kind
   const otherwise = collect(frame, () => runSteps(state, frame, step.otherwise));
   const empty = emptyWrite(state, frame, step.test);
   if (empty !== null) pushChoice(frame, [withoutWrite(empty, then, true), withoutWrite(empty, otherwise, false)]);
-  else
-    pushChoice(
-      frame,
-      then.length + otherwise.length === 0 ? [] : tagBranches(resultTestIn(state, frame, step.test), then, otherwise),
-    );
+  else if (then.length + otherwise.length > 0)
+    frame.nodes.push({
+      kind: 'choice',
+      arms: tagBranches(resultTestIn(state, frame, step.test), then, otherwise),
+      isOnAmount: asksForAmount(step.test),
+    });
 }
 
 /** Tags each branch of a condition on a call's result with the result that selects it. */

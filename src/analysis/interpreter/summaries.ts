@@ -5,12 +5,14 @@ import { shortened, valueKey } from '../domain/keys.js';
 import { endRun, isVariant, keyAtStart, keyNow, repeat, startRun } from '../domain/lists.js';
 import { either } from '../domain/strings.js';
 import { Names, orElse, UNKNOWN, type FunctionValue, type Scope, type Value } from '../domain/values.js';
-import { functionKey } from '../symbols/keys.js';
+import { functionKey, spanKey, spanOf } from '../symbols/keys.js';
 import type { ClassRef } from '../symbols/program.js';
 import { runWrapped } from './aspects.js';
 import { asyncContextKey } from './async-context.js';
+import { outlivesEntry } from './budget.js';
 import { selfOf } from './commonjs.js';
 import { markCalled } from './completions.js';
+import { addRun, costOf, widenArguments } from './costly-functions.js';
 import { genericResult } from './generics.js';
 import { resolveLateType } from './late-binding.js';
 import { tellHandlesApart } from './handle-parameters.js';
@@ -38,9 +40,12 @@ export interface Run {
 }
 
 /** Returns the function's effect summary, memoized per calling context. A recursive call has no effects. */
-export function summarizeFunction(state: InterpreterState, run: Run): Summary {
-  const { value, args } = run;
+export function summarizeFunction(state: InterpreterState, asked: Run): Summary {
+  const { value } = asked;
   const fact = state.program.functionFact(value.file, value.id);
+  const cost = costOf(state, fact);
+  const args = asked.isEntry === true ? asked.args : widenArguments(cost, asked.args);
+  const run = args === asked.args ? asked : { ...asked, args };
   markCalled(value);
   const selfKey = value.self.kind === 'object' ? value.self.id : valueKey(value.self);
   const argKeys = args.map((arg) => valueKey(arg));
@@ -50,7 +55,7 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   const scopes = scopesIn([value, ...args]);
   // `memoKey` is the memo key. A closure's summary is valid until a captured variable changes. The next entry creates new closures.
   const memoKey = scopes.length === 0 ? key : `${key}~${scopes.map(versionOf).join()}`;
-  const memory = scopes.length === 0 ? state.summaries : state.closureSummaries;
+  const memory = scopes.every((scope) => outlivesEntry(state, scope)) ? state.summaries : state.closureSummaries;
   const known = findMemoized(state, memory, memoKey);
   if (known !== undefined) return known;
   // A closure that captures other functions is not a recursive call: `traced('save', () => traced('notify', notify))`.
@@ -65,9 +70,11 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   const nested = state.nested.get(nesting) ?? 0;
   const isRecursive = state.running.has(current) || nested >= NESTING_LIMIT;
   const isOverLimit = state.depth >= DEPTH_LIMIT || state.budget <= 0;
+  cost.isRecursive ||= nested > 0;
   if (!isRecursive && isOverLimit) {
     state.cuts += 1;
     state.cut.set(functionKey(run.home.file, run.home.span.start), run.home);
+    state.unfollowed.add(spanKey(spanOf(value.file, fact)));
   }
   if (isRecursive && value.scope !== null) state.recursions += 1;
   if (isRecursive || isOverLimit) return { ...EMPTY_SUMMARY, value: declaredReturnValue(state, value.file, fact) };
@@ -78,7 +85,9 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   state.depth += 1;
   const { changes, values } = state.asyncContext;
   const start = startRun(state.lists);
+  const { budget } = state;
   const done = runIsolated(state, run, fact);
+  addRun(cost, done, budget - state.budget);
   restoreTransactionFields(state, values);
   const lists = endRun(state.lists, start);
   const summary: Summary = {

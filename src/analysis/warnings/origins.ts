@@ -1,5 +1,7 @@
 // A backward slice over the facts: what the value of an expression is made from. It ignores the order of statements and
 // block scopes, so it errs towards too many origins.
+import { oncePerObject } from '../../core/memo.js';
+import type { Span } from '../../core/place.js';
 import type { BindingFact, CallFact, Expression, FunctionFact } from '../../ir/facts.js';
 import { allSteps, boundNames, expressionsBelow, partsOf } from '../../ir/visit.js';
 import { isLoop } from '../interpreter/callbacks.js';
@@ -11,6 +13,8 @@ export interface Variable {
   /** Tells the variable from all others of the project. */
   readonly id: string;
   readonly path: readonly string[];
+  /** The function that declares it. Not set for `this`. */
+  readonly of?: Span;
   /** Set for a parameter whose value comes from a caller. */
   readonly parameter?: { readonly file: string; readonly of: FunctionFact; readonly index: number };
 }
@@ -49,10 +53,13 @@ export function findOrigins(program: Program, roots: readonly Located[], isBound
   return { variables, expressions };
 }
 
+/** A call, and the function that it runs if that is known. */
+type CallOnWay = Located<CallFact> & { readonly callee?: Span };
+
 /** Returns the origins of some arguments of the last call, followed up through the parameters of the calls before it. */
 export function findOriginsAlong(
   program: Program,
-  calls: readonly Located<CallFact>[],
+  calls: readonly CallOnWay[],
   { args, isBoundary }: { readonly args: readonly Located[]; readonly isBoundary?: IsBoundary },
 ): Origins {
   let origins = findOrigins(program, args, isBoundary);
@@ -84,9 +91,10 @@ export function withoutFields(origins: Origins): Origins {
   return { ...origins, variables: origins.variables.filter(({ id }) => id !== THIS) };
 }
 
-/** Whether a callee's variable is its caller's too: `this` in a call on `this`, or a parameter that a closure captures. */
-function isSameIn({ file, fact }: Located<CallFact>, { id, parameter }: Variable): boolean {
+/** Whether a callee's variable is its caller's too: `this` in a call on `this`, or one that a closure captures. */
+function isSameIn({ file, fact, callee }: CallOnWay, { id, of, parameter }: Variable): boolean {
   if (id === THIS) return findReceiver(fact)?.kind === 'this';
+  if (callee !== undefined && of !== undefined) return of.file !== callee.file || !encloses(callee, of);
   return parameter?.file === file && encloses(parameter.of, fact);
 }
 
@@ -123,25 +131,44 @@ interface Definition {
 /** Returns the local variable or parameter that a name refers to, with all that may flow into it. Null for a module's. */
 function findVariable(program: Program, use: Located, name: string): Definition | null {
   const { file } = use;
-  const binds = (binding: BindingFact | null): boolean => binding !== null && boundNames(binding).includes(name);
-  for (const fn of listFunctionsAround(program, toSpan(use))) {
-    const index = fn.parameters.findIndex(({ binding }) => binds(binding));
-    const values = allSteps(fn.body).flatMap((step) => {
-      if (step.kind === 'declare' && binds(step.binding)) return [step.value];
-      return step.kind === 'loop' && binds(step.binding) ? [step.over] : [];
-    });
-    if (index < 0 && values.length === 0) continue;
-    const supplier = index < 0 ? null : findSupplier(program, file, fn);
-    const parameter = index < 0 || supplier !== null ? {} : { parameter: { file, of: fn, index } };
-    const changes = listExpressionsIn(program, { file, start: fn.start, end: fn.end }).flatMap((e) =>
-      listStoredIn(name, e),
-    );
-    return {
-      variable: { id: `${file}:${fn.id}:${name}`, ...parameter },
-      sources: [...values, supplier, ...changes].filter((source) => source !== null),
-    };
+  let fn = innermost.getOrInsertComputed(use.fact, () => listFunctionsAround(program, toSpan(use))[0] ?? null);
+  for (; fn !== null; fn = fn.parent === null ? null : program.functionFact(file, fn.parent)) {
+    const own = fn;
+    const found = definitions
+      .getOrInsertComputed(own, () => new Map())
+      .getOrInsertComputed(name, () => findDefinition(program, { file, fn: own }, name));
+    if (found !== null) return found;
   }
   return null;
+}
+
+const innermost = new WeakMap<Expression, FunctionFact | null>();
+const definitions = new WeakMap<FunctionFact, Map<string, Definition | null>>();
+const stepsOf = oncePerObject(({ body }: FunctionFact) => allSteps(body));
+const changesIn = new WeakMap<FunctionFact, readonly Expression[]>();
+
+function findDefinition(
+  program: Program,
+  { file, fn }: { readonly file: string; readonly fn: FunctionFact },
+  name: string,
+): Definition | null {
+  const binds = (binding: BindingFact | null): boolean => binding !== null && boundNames(binding).includes(name);
+  const index = fn.parameters.findIndex(({ binding }) => binds(binding));
+  const values = stepsOf(fn).flatMap((step) => {
+    if (step.kind === 'declare' && binds(step.binding)) return [step.value];
+    return step.kind === 'loop' && binds(step.binding) ? [step.over] : [];
+  });
+  if (index < 0 && values.length === 0) return null;
+  const of = { file, start: fn.start, end: fn.end };
+  const supplier = index < 0 ? null : findSupplier(program, file, fn);
+  const parameter = index < 0 || supplier !== null ? {} : { parameter: { file, of: fn, index } };
+  const changes = changesIn
+    .getOrInsertComputed(fn, () => listExpressionsIn(program, of).filter((e) => e.kind === 'assign' || isAdding(e)))
+    .flatMap((e) => listStoredIn(name, e));
+  return {
+    variable: { id: `${file}:${fn.id}:${name}`, of, ...parameter },
+    sources: [...values, supplier, ...changes].filter((source) => source !== null),
+  };
 }
 
 /** Returns the list or promise whose values a callback gets: `rows` in `rows.forEach(callback)`. */
@@ -163,6 +190,9 @@ function listStoredIn(name: string, e: Expression): readonly Expression[] {
       ? isPartOf(target.object)
       : target.kind === 'name' && target.name === name;
   if (e.kind === 'assign') return isPartOf(e.target) ? [e.value] : [];
-  const isAdding = e.kind === 'call' && e.callee.kind === 'member' && ADDING_METHODS.has(e.callee.name);
-  return isAdding && isPartOf(e.callee) ? e.args : [];
+  return isAdding(e) && isPartOf(e.callee) ? e.args : [];
+}
+
+function isAdding(e: Expression): e is CallFact {
+  return e.kind === 'call' && e.callee.kind === 'member' && ADDING_METHODS.has(e.callee.name);
 }

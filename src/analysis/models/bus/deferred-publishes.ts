@@ -1,9 +1,10 @@
 // Models buffered events: one function runs `pending.push(event)`, and a timer or an end-of-request hook publishes the list later.
 import type { FunctionRef } from '../../../core/finding.js';
-import { hasKind, kindsIn, type Node } from '../../domain/effects.js';
-import { apart, isFilled, listOf, putInto, type KeptList } from '../../domain/lists.js';
+import { childrenOf, hasKind, kindsIn, type Node } from '../../domain/effects.js';
+import { apart, isFilled, listOf, ownList, putInto, type KeptList } from '../../domain/lists.js';
 import type { Pair } from '../../domain/occurrences.js';
 import { alternatives, NO_TRANSACTION, type FunctionValue, type Value } from '../../domain/values.js';
+import { guarded } from '../../interpreter/budget.js';
 import type { Call } from '../../interpreter/calls.js';
 import { isCaught } from '../../interpreter/definitions.js';
 import { functionRef, homeOf, type Frame, type InterpreterState, type Summary } from '../../interpreter/state.js';
@@ -77,11 +78,51 @@ export function findDeferredPublishers(
     const kinds = kindsIn(nodes);
     if (filled.length === 0 || !hasKind(kinds, 'publish') || hasKind(kinds, 'write')) continue;
     const isLater = busState(state).timed.has(key) || isTimed(value);
-    for (const list of filled)
-      if (endsRequest || (list.isOfRequest ? state.handlers.has(key) : isLater))
+    for (const list of filled) {
+      if (!endsRequest && !(list.isOfRequest ? state.handlers.has(key) : isLater)) continue;
+      if (list.isEmptied || list.isOfRequest || publishesItems(state, value, list, nodes))
         publishers.set(list, { value, isAtRequestEnd: endsRequest || list.isOfRequest });
+    }
   }
   return publishers;
+}
+
+/** A function that sends a list as one batch does so within this many calls. */
+const NEAR_PUBLISH = 3;
+
+/** Whether a function publishes what a list holds. Far below, it may read any list of the project, such as a model's rows, for other reasons. */
+function publishesItems(
+  state: InterpreterState,
+  value: FunctionValue,
+  list: KeptList,
+  nodes: readonly Node[],
+): boolean {
+  if (publishesWithin(nodes, NEAR_PUBLISH)) return true;
+  const runWithoutItems = (): readonly Node[] => {
+    ownList(state.lists, list);
+    return runPublisher(state, value);
+  };
+  return !hasKind(kindsIn(guarded(state, value.file, runWithoutItems, nodes)), 'publish');
+}
+
+function publishesWithin(nodes: readonly Node[], calls: number): boolean {
+  return (
+    calls >= 0 &&
+    nodes.some(
+      (node) =>
+        node.kind === 'publish' ||
+        childrenOf(node).some((inner) => publishesWithin(inner, node.kind === 'call' ? calls - 1 : calls)),
+    )
+  );
+}
+
+function runPublisher(state: InterpreterState, value: FunctionValue): readonly Node[] {
+  return summarizeFunction(state, {
+    value,
+    args: state.handlers.get(functionKey(value.file, value.id)) ?? [],
+    home: homeOf(state, value.file, state.program.functionFact(value.file, value.id)),
+    isEntry: true,
+  }).nodes;
 }
 
 /** Whether a function adds to a list that is published later. */
@@ -104,17 +145,11 @@ export function pushDeferredPublish(
   // Items added in a `catch` are messages whose direct send has failed.
   if (kept === undefined || deferred === undefined || isCaught(frame.scope)) return;
   const { value, isAtRequestEnd } = deferred;
-  const publisherFact = state.program.functionFact(value.file, value.id);
-  const ref = functionRef(state, value.file, publisherFact);
+  const ref = functionRef(state, value.file, state.program.functionFact(value.file, value.id));
   // Summarize the publisher with these items in the list. `apart` keeps that change out of the current run.
   const body = apart(state.lists, (): readonly Node[] => {
     putInto(state.lists, { kind: 'array', items: kept.items }, args);
-    return summarizeFunction(state, {
-      value,
-      args: state.handlers.get(functionKey(value.file, value.id)) ?? [],
-      home: homeOf(state, value.file, publisherFact),
-      isEntry: true,
-    }).nodes;
+    return runPublisher(state, value);
   });
   pushLater(frame, fact, { ref, body, isBehind: isAtRequestEnd });
 }

@@ -1,7 +1,7 @@
 /** Evaluates JavaScript's built-in calls and all unresolved ones. `isOf(call, 'JSON')` tests the name of the receiver. */
 import { harmless } from '../../../adapters/harmless.js';
 import { hasKind, kindsIn, type Node } from '../../domain/effects.js';
-import { putInto } from '../../domain/lists.js';
+import { listOf, putInto } from '../../domain/lists.js';
 import { madeOfText } from '../../domain/strings.js';
 import {
   alternatives,
@@ -14,6 +14,7 @@ import {
   type Value,
 } from '../../domain/values.js';
 import {
+  AFTER_COMMIT_LIST,
   AFTER_COMMIT_METHOD,
   CONTAINER_METHOD,
   QUERY_CONDITION_METHOD,
@@ -28,7 +29,7 @@ import {
   runCallbacks,
 } from '../../interpreter/callbacks.js';
 import { callThrough, type Call } from '../../interpreter/calls.js';
-import { handOver } from '../../interpreter/closures.js';
+import { handOver, noteStoredCallbacks } from '../../interpreter/closures.js';
 import {
   callCollection,
   flattened,
@@ -40,7 +41,7 @@ import {
 import { readDecoratorMetadata } from '../../interpreter/decorator-metadata.js';
 import { noteDecoration } from '../../interpreter/extensions.js';
 import { runLoaded } from '../../interpreter/folders.js';
-import { markHandleCallbacks, setHandleProperty } from '../../interpreter/handle-properties.js';
+import { isListOnHandle, markHandleCallbacks, setHandleProperty } from '../../interpreter/handle-properties.js';
 import { timerArguments, isInterval, hasReceiver, isTimer, promiseValue } from '../../interpreter/language-calls.js';
 import { readAt, roundsOver, rowsOf } from '../../interpreter/loops.js';
 import { noteStoredHandle } from '../../interpreter/stored-handles.js';
@@ -72,8 +73,10 @@ const METADATA = /^(?:get|has)(?:Own)?Metadata$/;
 /** Evaluates a call whose callee is unresolved, and returns its result. Callbacks still run. `object` is the receiver, or else the callee. */
 export function callUnknown(state: InterpreterState, frame: Frame, object: Value, call: Call): Value {
   const method = call.method ?? '';
+  if (addsAfterCommit(state, object, call)) return runAfterCommit(state, frame, call);
   if (object.kind === 'array' && (method === 'push' || method === 'unshift' || method === 'add')) {
     pushDeferredPublish(state, frame, object, call);
+    noteStoredCallbacks(state, call.args);
     putInto(state.lists, object, markHandleCallbacks(object, call.args));
     return UNKNOWN;
   }
@@ -132,14 +135,7 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
     return alternatives(call.args[0] ?? UNKNOWN).find((value) => value.kind === 'event') ?? UNKNOWN;
   }
   if (hasReceiver(call, 'console') || method === 'isArray') return UNKNOWN; // they look at a function, and don't call it
-  if (AFTER_COMMIT_METHOD.test(method)) {
-    frame.nodes.push({
-      kind: 'deferred',
-      body: collect(frame, () => runCallbacks(state, frame, call, [])),
-      transaction: NO_TRANSACTION,
-    });
-    return UNKNOWN;
-  }
+  if (AFTER_COMMIT_METHOD.test(method)) return runAfterCommit(state, frame, call);
   if (frame.ref.name !== MODULE && isSeparateTask(state, call)) {
     frame.nodes.push({
       kind: 'inline',
@@ -164,6 +160,19 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
       (isOfPackage(object) && ROW_RETURNING_METHOD.test(method)))
     ? orElse(result, object)
     : result;
+}
+
+/** True for `scope.afterCommit.push(callback)`, unless the code that runs the list is followed itself. */
+function addsAfterCommit({ lists }: InterpreterState, list: Value, { method, receiver, args }: Call): boolean {
+  if (method !== 'push' || args[0]?.kind !== 'function' || receiver?.kind !== 'member') return false;
+  const isFollowed = list.kind === 'array' && (listOf(lists, list) !== undefined || isListOnHandle(list));
+  return !isFollowed && AFTER_COMMIT_LIST.test(receiver.name);
+}
+
+function runAfterCommit(state: InterpreterState, frame: Frame, call: Call): Value {
+  const body = collect(frame, () => runCallbacks(state, frame, call, []));
+  frame.nodes.push({ kind: 'deferred', body, transaction: NO_TRANSACTION });
+  return UNKNOWN;
 }
 
 /** Evaluates `Object.assign`. */

@@ -20,6 +20,7 @@ import { handleParameterOf } from '../../interpreter/handle-parameters.js';
 import { pushWithAwaitState } from '../../interpreter/push-calls.js';
 import { awaitedValue } from '../../interpreter/queries.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { listBuiltStatements } from '../../interpreter/statement-classes.js';
 import { collect } from '../../interpreter/steps.js';
 import { changeReceiver, joinedTransaction, type Joined } from '../../interpreter/transaction-handles.js';
 import { noteUnknownSql } from '../../interpreter/unresolved-calls.js';
@@ -61,7 +62,8 @@ export function pushWrite(
     return found;
   }
   if (matcher.isTag === true && !call.fact.tagged) return UNKNOWN;
-  const statements = matcher.sql === undefined ? [] : sqlOf(matcher.sql, receiver, call);
+  const texts = matcher.sql === undefined ? null : sqlOf(matcher.sql, receiver, call);
+  const statements = texts?.length === 0 ? listBuiltStatements(state) : (texts ?? []);
   const language = languageOf(matcher);
   const sql = statements.find((statement) => language.changes(statement)) ?? null;
   // Record the tables whose rows are claimed, as a relay does with `FOR UPDATE SKIP LOCKED`.

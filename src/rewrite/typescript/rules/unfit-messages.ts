@@ -12,6 +12,7 @@ import { endsOf, keyOf, propertiesOf } from '../reading/values/origins.js';
 import { hasIdInBody, needsIdInBody } from './id-place.js';
 import { ID } from './locked-values.js';
 import { checkBodyReaders, checkSweep } from './neighbours.js';
+import { mayRepeat } from './repeat-option.js';
 
 export function checkMessages(code: Code, findings: readonly Finding[]): void {
   checkPoolQueue(code);
@@ -109,10 +110,8 @@ function checkEarlierWrite({ publish, writes }: Finding): void {
 
 /** A repeatable job is a lasting state, and no inbox can skip a late copy of it. */
 function checkSchedule(code: Code, { publish }: Finding): void {
-  const call = /^bull/.test(publish.bus) ? code.callAt(publish.span) : null;
-  const options = call !== null && ts.isCallExpression(call) ? call.arguments.slice(1).at(-1) : undefined;
-  const [removal] = options === undefined ? [] : listScheduleRemovals(code, null);
-  if (options !== undefined && removal !== undefined && propertiesOf(code, options, 'repeat').length > 0)
+  const [removal] = /^bull/.test(publish.bus) ? listScheduleRemovals(code, null) : [];
+  if (removal !== undefined && mayRepeat(code, publish))
     refuse(
       'publish-options',
       `Recovery could add this repeatable job after ${describe(removal)} has removed it. Restore the schedules from your own rows at start-up instead.`,

@@ -171,6 +171,27 @@ async function timed(work) {\nawait work();\n}\n`;
   });
 
   it.each([
+    [false, ', { delay: 100 }'],
+    [false, ', { ...(isOff && { delay: 100 }) }'],
+    [false, ''],
+    [true, ", { repeat: { pattern: '0 * * * *' } }"],
+    [true, ', isOff'],
+  ])(
+    'refuses (%s) a job for whose wrapper, which passes `repeat` on, the options are "%s"',
+    async (refuses, options) => {
+      const more = [
+        'async function enqueue(data, options = {}) {',
+        '  const { repeat } = options;',
+        "  await queue.add('due', data, { ...options, repeat: repeat ? { ...repeat, utc: true } : undefined });",
+        '}',
+        'exports.stop = (key) => queue.removeRepeatableByKey(key);\n',
+      ].join('\n');
+      const { refusal } = await rewrite(`${SAVE}\nawait enqueue({ id }${options});`, more);
+      expect(refusal.includes('repeatable job')).toBe(refuses);
+    },
+  );
+
+  it.each([
     [true, '{ id, isOff }', 'deduplication: { id, ttl: 900, replace: true }'],
     [true, 'isOff', 'deduplication: { id, keepLastIfActive: true }'],
     [false, '{ id, userId: isOff }', 'deduplication: { id, ttl: 900, replace: true }'],
