@@ -150,7 +150,7 @@ export function entryQuestion({
   loss,
 }: Readonly<{ call: string; position: string; isConfirmed: boolean; loss: string }>): Wording {
   return {
-    text: `${call} can be captured only as a whole. Does it do nothing but publish its ${position}argument as JSON, with an added field 'eventId' and nothing else of the request? And may an event count as sent once the call has resolved${isConfirmed ? '' : ', although the broker may not have it yet'}?`,
+    text: `${call} can be captured only as a whole. Does it do nothing but publish its ${position}argument as JSON, with an added field 'eventId' and nothing else of the request? ${askAboutResolved(isConfirmed)}`,
     choices: [
       {
         value: 'yes',
@@ -158,6 +158,28 @@ export function entryQuestion({
       },
     ],
   };
+}
+
+/** Like `entryQuestion`, for a function that makes its message itself, as from an id. */
+export function ownMessageQuestion({
+  call,
+  isConfirmed,
+  loss,
+}: Readonly<{ call: string; isConfirmed: boolean; loss: string }>): Wording {
+  return {
+    text: `${call} can be captured only as a whole. May it run twice, late, and outside the request? ${askAboutResolved(isConfirmed)}`,
+    choices: [
+      {
+        value: 'yes',
+        text: `${REPEATS} A row counts as sent when the function has resolved. ${loss} Its message carries no event id.`,
+      },
+      { value: 'no', text: 'Its message cannot be stored either, so the handler is refused.' },
+    ],
+  };
+}
+
+function askAboutResolved(isConfirmed: boolean): string {
+  return `And may an event count as sent once the call has resolved${isConfirmed ? '' : ', although the broker may not have it yet'}?`;
 }
 
 export function packageQuestion(call: string, position: string): Wording {

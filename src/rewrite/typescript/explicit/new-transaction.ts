@@ -60,7 +60,8 @@ interface Passing extends Binding {
 
 /**
  * Checks the statement that moves into the transaction, and returns its writes. They exclude each other. A rewrite must
- * keep the handler's behaviour, so it demands more than `checkTransaction` does of any patch.
+ * keep the handler's behaviour, so it demands more than `checkTransaction` does of any patch. Of a statement whose `catch`
+ * stays outside, only the promise is given.
  */
 export function checkWriteStatement(state: FormState, statement: Level): readonly [QueryStep, ...QueryStep[]] {
   const inside = stepsUnder(state.steps, statement);
@@ -137,11 +138,9 @@ function checkWrite(state: FormState, statement: Level, write: QueryStep): void 
     const use = useOf(level.node);
     const isInHelper = level.frame !== statement.frame;
     const isAwaited = use.kind === 'awaited' || (isInHelper && use.kind === 'returned');
-    if (
-      !isAwaited ||
-      (use.isStarted && !takesFirstElement(use.node)) ||
-      (!isInHelper && !isInside(use.node, statement.node))
-    )
+    const isDirect =
+      (!use.isStarted || takesFirstElement(use.node)) && (isInHelper || isInside(use.node, statement.node));
+    if (!isAwaited || (!isDirect && level.node !== statement.node))
       refuse('write-not-awaited', `${describe(level.node)} is not awaited directly.`);
     if (!isInHelper) continue;
     const handler = catchesAt(level).find((each) => !passesOtherErrorsOn(each, mayRunAgain(state, write)));

@@ -1,19 +1,20 @@
 /** Stores the messages last in a transaction of the code's own, which the handler or a function below it opens. */
 import { ts } from '../../../core/typescript.js';
 import { isInside, statementOf, unwrap, type FunctionNode } from '../../../editing/ast.js';
-import { bindingNames, declaredNames, findVariable, referencedNames, takenNames } from '../../../editing/scope.js';
+import { declaredNames, findVariable, referencedNames, takenNames } from '../../../editing/scope.js';
 import { isJavaScript } from '../../engine/languages.js';
 import { refuse } from '../../engine/refusal.js';
 import { describe, fileOf, levelsOf, type TraceFrame } from '../reading/code/steps.js';
 import { findExits } from '../reading/values/exits.js';
 import { makeAsync, toBlock } from '../writing/edits/wrap.js';
+import { readAwaiting, type Target } from './awaiting.js';
 import { checkNarrowing } from './inert-code.js';
 import { checkLoops } from './loops.js';
 import { findMockingTest } from './mocks.js';
 import { checkOwner, isResultOf, type OwnTransaction } from './own-transactions.js';
 import { addArgument, addParameter, checkNewParameter, readPlainCall } from './parameters.js';
 import type { FormState } from './sites.js';
-import { chooseName, indentOf, readAwaiting, renderAt, replaceNode } from './statements.js';
+import { chooseName, indentOf, renderAt, replaceNode } from './statements.js';
 import {
   checkNames,
   hasLonePublish,
@@ -57,10 +58,10 @@ export function placeInOwnTransaction(state: FormState, ending: Ending, own: Own
   }
   const awaiting = readAwaiting(statement);
   const call = own.opener.frame === frame ? own.opener.node : own.opener.frame.site;
-  if (awaiting === null || unwrap(awaiting.value) !== call)
+  if (awaiting === null || awaiting.takesPart || unwrap(awaiting.value) !== call)
     refuse('transaction-shape', `${describe(statement)} does more than await the transaction and keep its result.`);
-  const { target } = awaiting;
-  const needed = listNeeded(tail, target === null ? [] : bindingNames(target));
+  const { target, names } = awaiting;
+  const needed = listNeeded(tail, names);
   const result = needed.length === 0 ? null : target;
   checkNarrowing(state.code, listMoved(tail), needed);
   if (state.isByHand !== true) checkMocks(state, frame, own);
@@ -72,7 +73,7 @@ export function placeInOwnTransaction(state: FormState, ending: Ending, own: Own
   if (isUnused)
     state.edits.set.replace(
       fileOf(statement),
-      { start: statement.getStart(), end: awaiting.value.parent.getStart() },
+      { start: statement.getStart(), end: (awaiting.catching ?? awaiting.value).parent.getStart() },
       '',
     );
   if (own.wrapper !== null) {
@@ -120,7 +121,7 @@ interface CallbackEnd {
 function planEndOfCallback(
   state: FormState,
   { body: { fn }, opener, handle }: OwnTransaction,
-  wanted: ts.BindingName | null,
+  wanted: Target | null,
 ): CallbackEnd {
   const { edits } = state;
   const body = fn.body ?? fn;
@@ -159,11 +160,16 @@ function planEndOfCallback(
 }
 
 /** True for `order` and `order`, or `{ order, items }` and `{ order }`. */
-function hasSameNames(value: ts.Expression, pattern: ts.BindingName): boolean {
+function hasSameNames(value: ts.Expression, pattern: Target): boolean {
   if (ts.isIdentifier(pattern)) return value.getText() === pattern.text;
   if (!ts.isObjectLiteralExpression(value) || !value.properties.every(ts.isShorthandPropertyAssignment)) return false;
   const names = value.properties.map((each) => each.getText());
-  return ts.isObjectBindingPattern(pattern) && pattern.elements.every((each) => names.includes(each.getText()));
+  const parts = ts.isObjectBindingPattern(pattern)
+    ? pattern.elements
+    : ts.isObjectLiteralExpression(pattern)
+      ? pattern.properties
+      : null;
+  return parts?.every((each) => names.includes(each.getText())) === true;
 }
 
 function isTakenIn(fn: FunctionNode, name: string): boolean {
@@ -176,7 +182,7 @@ function placeInCallback(
   state: FormState,
   { frame, statement, tail }: Ending,
   own: OwnTransaction,
-  wanted: ts.BindingName | null,
+  wanted: Target | null,
 ): Write {
   const { code, edits } = state;
   const owner = own.opener.frame;

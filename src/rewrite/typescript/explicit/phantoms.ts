@@ -18,7 +18,8 @@ import { checkOwner, listQueriesIn, type OwnTransaction } from './own-transactio
 import type { Placement } from './placement.js';
 import { readPublication, type Publication } from './publishers.js';
 import type { FormState, Site } from './sites.js';
-import { chooseName, indentOf, readAwaiting, replaceNode } from './statements.js';
+import { readAwaiting } from './awaiting.js';
+import { chooseName, indentOf, replaceNode } from './statements.js';
 import { renderStore } from './stores.js';
 
 export function placePhantoms(
@@ -33,7 +34,9 @@ export function placePhantoms(
   if (own.wrapper !== null) checkOwner(state, own);
   const returned = ts.isReturnStatement(head) ? head.expression : undefined;
   const isAwaited = returned !== undefined && ts.isAwaitExpression(returned);
-  const value = isAwaited ? returned.expression : (returned ?? readAwaiting(head)?.value);
+  const awaiting = readAwaiting(head);
+  const kept = awaiting?.takesPart === false ? awaiting.value : undefined;
+  const value = isAwaited ? returned.expression : (returned ?? kept);
   const end = isByHand ? own.commit.node : (own.wrapper ?? own.opener).node;
   const list = head.parent;
   const start = isStatementList(list)

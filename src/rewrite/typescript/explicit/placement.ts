@@ -5,12 +5,13 @@
 import { transactionsOf } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { isInside } from '../../../editing/ast.js';
-import { bindingNames, declaredNames, referencedNames } from '../../../editing/scope.js';
+import { isInside, unwrap } from '../../../editing/ast.js';
+import { declaredNames, referencedNames } from '../../../editing/scope.js';
 import { refuse } from '../../engine/refusal.js';
 import { describe, fileOf, isInFailurePath, isWrite, rangeOf, type QueryStep } from '../reading/code/steps.js';
 import { stepsUnder } from '../reading/trace/step-index.js';
 import { toBlock } from '../writing/edits/wrap.js';
+import { readAwaiting, type AwaitingStatement } from './awaiting.js';
 import { checkNarrowing } from './inert-code.js';
 import { checkWriteStatement, listOwnQueries, passHandle } from './new-transaction.js';
 import { placeInOwnTransaction } from './own-placement.js';
@@ -19,7 +20,7 @@ import { placePhantoms } from './phantoms.js';
 import type { Publication } from './publishers.js';
 import { isSingleStatement, needsSingleStatement } from './single-statement.js';
 import { endsWork, listLastStatements, type FormState, type Site } from './sites.js';
-import { chooseName, indentOf, readAwaiting, renderAt, replaceNode, type AwaitingStatement } from './statements.js';
+import { chooseName, indentOf, renderAt, replaceNode } from './statements.js';
 import { checkNames, listDeclarations, listMoved, moveTail, staysBehind } from './stores.js';
 import { listUses, readTail, type Tail } from './tail.js';
 
@@ -94,14 +95,16 @@ function listResults(
       ),
     ) || /\bINSERT\s+INTO\b/i.test(node.getText());
   const isSafe = isAlone ? writes.every(({ node }) => !/\bupsert\s*:/.test(node.getText())) : writes.some(isInsert);
-  return isSafe && awaiting?.target != null ? bindingNames(awaiting.target) : [];
+  return isSafe ? (awaiting?.names ?? []) : [];
 }
 
 function placeInNewTransaction(state: FormState, site: Site, statements: readonly ts.Statement[]): Placement {
   const { frame, head } = site;
   const lasts = statements.map((statement): LastWrite => {
-    const writes = (state.isByHand === true ? listOwnQueries : checkWriteStatement)(state, { frame, node: statement });
     const awaiting = readAwaiting(statement);
+    // A `catch` stays outside, where it gets the error of the commit too.
+    const node = awaiting?.catching == null ? statement : awaiting.value;
+    const writes = (state.isByHand === true ? listOwnQueries : checkWriteStatement)(state, { frame, node });
     if (awaiting === null)
       refuse('write-not-awaited', `${describe(statement)} does more than await the write and keep its result.`);
     return { ...awaiting, statement, writes };
@@ -140,8 +143,8 @@ function planWrap(
   { last, tail, handle }: { readonly last: LastWrite; readonly tail: Tail; readonly handle: string },
 ): (stores: readonly string[]) => void {
   const { edits } = state;
-  const { statement, target, value, writes } = last;
-  const assigned = last.isAssignment && target !== null ? bindingNames(target) : [];
+  const { statement, value, catching, writes } = last;
+  const assigned = last.isAssignment ? last.names : [];
   const readsItself = assigned.some((name) => referencedNames(value).has(name));
   if (readsItself && state.code.context.service.database === 'mongodb')
     refuse('reassigned-variable', `${describe(statement)} would run again with each attempt of the transaction.`);
@@ -172,8 +175,18 @@ function planWrap(
       (each) => !ts.isVariableStatement(each) || each.getText().startsWith('const'),
     );
     const receiver = isShadowed ? `${returned} = ` : `${isConstant ? 'const' : 'let'} ${returned} = `;
+    const onError =
+      catching === null ? '' : `.catch(${renderAt(edits.set, catching.arguments[0] ?? catching, indent)})`;
+    if (catching !== null) {
+      const range = { start: value.end, end: catching.end };
+      edits.set.drop(fileOf(statement), range);
+      edits.set.replace(fileOf(statement), range, '');
+    }
+    const declaration = isShadowed && ts.isExpressionStatement(statement) ? unwrap(statement.expression) : null;
     const lines = [
-      `${isShadowed ? 'const ' : ''}${renderAt(edits.set, statement, indent)}`,
+      declaration === null
+        ? renderAt(edits.set, statement, indent)
+        : `const ${renderAt(edits.set, declaration, indent)}${style.semicolon}`,
       ...stores,
       ...(result.length === 0 ? [] : [`return ${returned}${style.semicolon}`]),
     ];
@@ -181,7 +194,8 @@ function planWrap(
     const mayRepeat = state.isByHand !== true || (writes.length === 1 && isSingleStatement(state.code, writes[0]));
     const options =
       mayRepeat && needsSingleStatement(state.code, writes[0].orm.id) ? ', { singleStatement: true }' : '';
-    const call = `await transaction(${database}, async (${handle}) => ${block}${options})${style.semicolon}`;
-    replaceNode(edits.set, statement, (result.length === 0 ? '' : receiver) + call);
+    const call = `await transaction(${database}, async (${handle}) => ${block}${options})${onError}`;
+    const text = (result.length === 0 ? '' : receiver) + call;
+    replaceNode(edits.set, statement, `${text.startsWith('{') ? `(${text})` : text}${style.semicolon}`);
   };
 }

@@ -3,7 +3,7 @@
  * transaction, and one `send` follows that commit.
  */
 import { ts } from '../../../core/typescript.js';
-import { isAsync, isInside, statementOf } from '../../../editing/ast.js';
+import { isAsync, isFunctionNode, isInside, statementOf } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
 import type { Send } from '../sending/sends.js';
 import {
@@ -15,9 +15,11 @@ import {
   type TraceFrame,
   type TraceStep,
 } from '../reading/code/steps.js';
+import { alwaysFails } from '../reading/code/uses.js';
 import { cannotFollow } from '../reading/trace/branches.js';
 import { stepsUnder } from '../reading/trace/step-index.js';
 import { alwaysExits, findExits } from '../reading/values/exits.js';
+import { bare, calleeFunctions } from '../reading/values/origins.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { isLogStatement } from './inert-code.js';
 import { findOwnTransaction, type OwnTransaction } from './own-transactions.js';
@@ -130,10 +132,25 @@ export function listLastStatements(
   if (!ts.isTryStatement(statement))
     refuse('mixed-transactions', `The source does not show which write of ${describe(statement)} is the last.`);
   const { tryBlock, catchClause, finallyBlock } = statement;
-  if (catchClause !== undefined && !alwaysExits(catchClause.block))
+  if (catchClause !== undefined && !alwaysExits(catchClause.block) && !endsInThrowingCall(state, catchClause.block))
     refuse('catch-in-span', `After ${describe(catchClause)}, the publish runs although the write has failed.`);
   finallyBlock?.statements.forEach(checkInert);
   return listIn(tryBlock);
+}
+
+/** True if a block ends with the call of a function that always throws, as in `fail(error);`. */
+function endsInThrowingCall({ code }: FormState, { statements }: ts.Block): boolean {
+  const last = statements.at(-1);
+  if (last === undefined || !ts.isExpressionStatement(last)) return false;
+  const isAwaited = ts.isAwaitExpression(last.expression);
+  const callees = calleeFunctions(code, bare(last.expression));
+  const throws = (fn: ts.Node): boolean =>
+    isFunctionNode(fn) &&
+    fn.body !== undefined &&
+    ts.isBlock(fn.body) &&
+    (isAwaited || (!isAsync(fn) && ts.isThrowStatement(fn.body.statements.at(-1) ?? fn))) &&
+    alwaysFails(fn.body);
+  return callees.length > 0 && callees.every(throws);
 }
 
 /** True for `client.release()` and `await session.endSession()`. */

@@ -1,41 +1,13 @@
 /** Names, renders and moves the statements of a site. */
 import { ts } from '../../../core/typescript.js';
-import { findIn, unwrap, type FunctionNode } from '../../../editing/ast.js';
+import { findIn, type FunctionNode } from '../../../editing/ast.js';
 import { linesAround, type EditSet } from '../../../editing/edits.js';
 import { freeName, takenNames } from '../../../editing/scope.js';
 import { indentAt } from '../../../editing/style.js';
 import { fileOf, rangeOf } from '../reading/code/steps.js';
 
-/** The statement that awaits a write or a transaction: `await …`, `const order = await …` or `order = await …`. */
-export interface AwaitingStatement {
-  readonly value: ts.Expression;
-  /** What receives the result. */
-  readonly target: ts.BindingName | null;
-  readonly isAssignment: boolean;
-}
-
 export function chooseName(fn: FunctionNode, ...names: readonly string[]): string {
   return freeName(names, takenNames(fn));
-}
-
-/** Returns null for any other statement. */
-export function readAwaiting(statement: ts.Statement): AwaitingStatement | null {
-  const read = (written: ts.Expression | undefined, target: ts.BindingName | null, isAssignment = false) => {
-    const value = written && unwrap(written);
-    return value !== undefined && ts.isAwaitExpression(value)
-      ? { value: value.expression, target, isAssignment }
-      : null;
-  };
-  if (ts.isVariableStatement(statement)) {
-    const [only, other] = statement.declarationList.declarations;
-    const isVar = (statement.declarationList.flags & (ts.NodeFlags.Let | ts.NodeFlags.Const)) === 0;
-    return only === undefined || other !== undefined || isVar ? null : read(only.initializer, only.name);
-  }
-  if (!ts.isExpressionStatement(statement)) return null;
-  const { expression } = statement;
-  if (!ts.isBinaryExpression(expression)) return read(expression, null);
-  const isPlain = expression.operatorToken.kind === ts.SyntaxKind.EqualsToken && ts.isIdentifier(expression.left);
-  return isPlain ? read(expression.right, expression.left, true) : null;
 }
 
 /** Returns the edited text of a node, with its further lines indented for a place at `indent`. */

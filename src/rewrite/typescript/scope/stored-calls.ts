@@ -1,6 +1,7 @@
 /**
  * Plans a handler with stored calls (publishers.ts), where what its publishers do inside leaves a gap or a refusal. That
- * plan is taken only if it protects more messages, and the owner is asked once for each publisher.
+ * plan is taken only if it protects more messages, and the owner is asked once for each publisher. A publisher that can be
+ * captured only as a whole, and that makes its own message, is a stored call from the start.
  */
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
@@ -11,10 +12,13 @@ import { isHarmless, PUBLISH_FIRST } from '../../engine/questions/protection.js'
 import { describeOffer, withMoveOf } from '../../engine/questions/stored-call.js';
 import { guarded } from '../../engine/refusal.js';
 import { countProtected, isMove, isRefused } from '../../engine/results.js';
-import { findHeldBack, lacksBus, passesThrough } from '../reading/calls/repeated-calls.js';
+import { makesOwnMessage } from '../reading/calls/own-messages.js';
+import { isCapturedWith } from '../reading/calls/package-publish.js';
+import { findHeldBack, findPublishWrapper, lacksBus, passesThrough } from '../reading/calls/repeated-calls.js';
 import { Code } from '../reading/code/code.js';
 import { describe, rangeOf } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
+import { traceApart } from '../reading/trace/tracer.js';
 import { findPublisher, hasChangingGuard, maySkipReplay, type Publisher } from '../sending/publishers.js';
 import { storedCallId } from '../sending/stored-call-edits.js';
 
@@ -34,7 +38,12 @@ export function planWithStoredCalls(
 ): CodemodResult {
   const { context } = code;
   const gapAnswer = context.answers[gapId];
-  const usual = guarded(() => plan(code));
+  const wrappers = findings
+    .flatMap((finding) => listOwnMessageWrappers(code, finding))
+    .map(({ call }) => rangeOf(call));
+  const withWrappers =
+    wrappers.length === 0 ? null : guarded(() => plan(new Code({ ...context, storedCalls: wrappers }, true)));
+  const usual = withWrappers === null || isRefused(withWrappers) ? guarded(() => plan(code)) : withWrappers;
   // A message that commits with its publisher's own row counts half, since the handler's write can still lose it.
   const withOwnRow = findings.filter((each) => countOwnRows(code, usual, each) > 0);
   const usualCount = countProtected(usual, findings) - withOwnRow.length / 2;
@@ -54,7 +63,7 @@ export function planWithStoredCalls(
   let fallback = usual;
   const open = paths.map((path) => path.filter(isOpen));
   for (const chosen of listChoices(open)) {
-    const storedCalls = chosen.map(({ call }) => rangeOf(call));
+    const storedCalls = [...chosen.map(({ call }) => rangeOf(call)), ...(usual === withWrappers ? wrappers : [])];
     const planWith = (answers: typeof context.answers): CodemodResult =>
       guarded(() => plan(new Code({ ...context, answers, storedCalls }, true)));
     const stored = planWith(context.answers);
@@ -84,6 +93,16 @@ export function planWithStoredCalls(
     if (open.flatMap((path) => findWhole(path) ?? []).every((each) => chosen.includes(each))) break;
   }
   return withDeclined(fallback);
+}
+
+function listOwnMessageWrappers(code: Code, finding: Finding): readonly Candidate[] {
+  const isWrapper = (call: ts.CallExpression): boolean =>
+    makesOwnMessage(code, call) &&
+    !isCapturedWith(code, 'callBus', call) &&
+    findPublishWrapper(code, call, (root) => traceApart(code, root)) !== null;
+  const hasWrapper = finding.publish.path.flatMap(({ span }) => code.callAt(span) ?? []).some(isWrapper);
+  const candidates = hasWrapper ? listCandidates(code, finding, true) : [];
+  return candidates.filter(({ call, id }) => isWrapper(call) && code.context.answers[id] !== 'no');
 }
 
 /** Counts the writes of the handler's publisher, if the plan protects the last of them in place of the handler's own. */

@@ -11,6 +11,10 @@ const [NEW, CALLBACK, BY_HAND] = ['dual-publish-direct', 'join-callback', 'join-
 );
 const saver = (body: string) => `async function store(id) {\n${body}\n}`;
 const teller = (body: string) => `async function tell(id) {\n${body}\n}`;
+const FAIL = "{\nflag.report(cause);\nthrow new RangeError('not lent');\n}";
+const REPLACE = `(cause) => ${FAIL}`;
+const THROWER = "function fail(cause) {\nconsole.error(cause);\nthrow new RangeError('not lent');\n}";
+const replacingError = (write: string) => `let loan;\ntry {\n${write}\n} catch (cause) ${FAIL}\n${send}\nreturn loan;`;
 const biller =
   "async function bill(id) {\nawait db('fees').insert({ id });\nawait queue.add('charged', { id });\n}\nexports.bill = bill;";
 
@@ -60,6 +64,44 @@ const onKnex = {
   ],
   helperParsesLater: ['exit-in-span', `await store(id);\n${send}`, saver(`${save}\nreturn JSON.parse(id);`)],
   catchAroundWhole: [NEW, `try {\n${save}\n} catch (error) {\nreturn null;\n}\n${send}`],
+  catchAroundPattern: [NEW, replacingError("[loan] = await db('loans').insert({ id }).returning('*');")],
+  catchAroundNames: [
+    NEW,
+    replacingError(
+      "({ rows: [loan], rowCount: flag } = await db.raw('INSERT INTO loans DEFAULT VALUES RETURNING *'));",
+    ),
+  ],
+  catchAroundPart: [NEW, replacingError("loan = (await db('loans').insert({ id }).returning('*'))[0];")],
+  catchAroundOwnTransaction: [
+    CALLBACK,
+    replacingError("[flag] = await db.transaction((trx) => trx('loans').insert({ id }).returning('*'));"),
+  ],
+  patternWithDefault: ['write-not-awaited', replacingError("[loan = fail()] = await db('loans').insert({ id });")],
+  patternWithField: ['write-not-awaited', replacingError("[flag.loan] = await db('loans').insert({ id });")],
+  partThatMayThrow: [
+    'write-not-awaited',
+    replacingError("loan = (await db('loans').insert({ id }).returning('*'))[0].book.id;"),
+  ],
+  catchOfPromise: [
+    NEW,
+    `const [loan] = await db('loans').insert({ id }).returning('*').catch(${REPLACE});\n${send}\nreturn loan;`,
+  ],
+  catchOfHelper: [NEW, `await store(id).catch(${REPLACE});\n${send}`, saver(save)],
+  catchOfTransaction: [CALLBACK, `${inTransaction('').replace(/;$/, `.catch(${REPLACE});`)}\n${send}`],
+  catchOfPromiseGoesOn: [
+    'external-await',
+    `await db('loans').insert({ id }).catch((error) => {\nif (flag) throw error;\n});\n${send}`,
+  ],
+  catchAfterThen: [
+    'external-await',
+    `await db('loans').insert({ id }).then(([row]) => row.book.id).catch(${REPLACE});\n${send}`,
+  ],
+  catchCallsThrower: [NEW, `try {\n${save}\n} catch (error) {\nfail(error);\n}\n${send}`, THROWER],
+  catchDropsRejection: [
+    'catch-in-span',
+    `try {\n${save}\n} catch (error) {\nfail(error);\n}\n${send}`,
+    `async ${THROWER}`,
+  ],
   catchGoesOn: ['catch-in-span', `try {\n${save}\n} catch (error) {\nconsole.error(error);\n}\n${send}`],
   readBetween: ['external-await', `${save}\nconst loan = await db('loans').first();\nawait queue.add('lent', loan);`],
   callBetween: ['external-await', `${save}\nawait fetch('https://mail.example');\n${send}`],

@@ -386,6 +386,57 @@ ${toFunctions(Object.fromEntries(names.map((name) => [`add${name}`, [`await ${na
   });
 });
 
+it('follows a row to its model through lists, objects, calls and types', async () => {
+  const SAVE_ALL = 'for (const { row } of entries) await row.save();';
+  const entries = (model) => `const entries = given.map((name) => ({ row: new ${model}({ name }) }));`;
+  const shapes = (model) => ({
+    Mapped: `${entries(model)} await saveAll(entries);`,
+    Parallel: `${entries(model)} await Promise.all(entries.map((entry) => entry.row.save()));`,
+    Pushed: `const entries = []; for (const name of given) entries.push({ row: ${model}.build({ name }) }); ${SAVE_ALL}`,
+    Found: `for (const row of await ${model}.findAll()) await row.save();`,
+    Made: `const { row } = make${model}(); await row.save();`,
+    Passed: `await insertAll({ model: ${model}, rows: given });`,
+    Typed: `const entries: ${model}Entry[] = given; ${SAVE_ALL}`,
+  });
+  const mixed = {
+    either: 'const row = given ? new Entry() : new Loan(); await row.save();',
+    added: `${entries('Entry')} entries.push({ row: new Loan() }); ${SAVE_ALL}`,
+    addedByHelper: `${entries('Entry')} addLoan(entries); ${SAVE_ALL}`,
+    replaced:
+      'const boxes = [{ held: new Entry() }]; for (const box of boxes) box.held = new Loan(); await boxes[0].held.save();',
+    unknown: `const entries = [{ row: new Entry() }, ...given]; ${SAVE_ALL}`,
+    related: 'const entry = await Entry.create(); await entry.loan.save();',
+  };
+  const withProtection = (prefix, bodies, protection) =>
+    Object.entries(bodies).map(([name, body]) => [`${prefix}${name}`, [body, protection]]);
+  const handlers = Object.fromEntries([
+    ...withProtection('entry', shapes('Entry'), 'last-write'),
+    ...withProtection('loan', shapes('Loan'), 'conditional'),
+    ...withProtection('', mixed, 'conditional'),
+  ]);
+  const model = (name) => `class ${name} extends Model {}
+${name}.init({}, { sequelize: db });
+type Saved${name} = Omit<${name}, 'id'> & { id: number };
+interface ${name}Entry { row: Saved${name} | null }
+const make${name} = () => ({ row: new ${name}() });`;
+  const source = `${queues}
+import { Model, Sequelize } from 'sequelize';
+export const db = new Sequelize('postgres://');
+${model('Loan')}
+${model('Entry')}
+Loan.afterSave(async ({ tells }) => { if (tells) await fetch('/tell'); });
+Loan.afterBulkCreate(async ({ tells }) => { if (tells) await fetch('/tell'); });
+async function saveAll(entries) { for (const entry of entries) await entry.row.save(); }
+async function insertAll(options) { const { model, rows } = options; for (const row of rows) await model.bulkCreate([row]); }
+function addLoan(list) { list.push({ row: new Loan() }); }
+${toFunctions(handlers)}`;
+  const stated = await protectionsOf(
+    { 'package.json': manifest('sequelize', 'sequelize-cli'), 'src/loans.ts': source },
+    [],
+  );
+  expect(stated).toEqual({ ...expected(handlers), entryMade: 'all-writes' });
+});
+
 it("follows a helper's event into a listener that only publishes, and a wrapper's transaction into a related query", async () => {
   const related = (trx) => `const loan = await Loan.query().findById(id);
 await together(undefined, async (trx) => { await loan.$relatedQuery('book'${trx}).patch({}); });`;

@@ -242,3 +242,45 @@ export class Desk {
   expect(asked).toEqual([['entry'], ['entry']]);
   expect(await agree('Desk.withData')).toContain("The fields of 'slip'");
 });
+
+it('stores the call of a publisher without a bus that makes its own message, and asks for JSON only if it is given one', async () => {
+  const names = '{ byId, byTitle, byFields, byPattern, given, copied }';
+  const publishers = `const { Camunda8 } = require('@camunda8/sdk');
+const flows = new Camunda8().getZeebeGrpcApiClient();
+const signal = (name, rest) => \`\${name}-\${rest}\`;
+async function byId(loanId) { await flows.publishMessage({ name: 'lent', correlationKey: loanId, variables: { loanId } }); }
+async function byTitle(title) { await flows.publishMessage({ name: signal('lent', 1), variables: { title } }); }
+async function byFields(loan) { console.log(loan); await flows.publishMessage({ name: 'lent', correlationKey: loan.id }); }
+async function byPattern({ id }) { await flows.publishMessage({ name: 'lent', correlationKey: id }); }
+async function given(loan) { await flows.publishMessage({ name: 'lent', variables: loan }); }
+async function copied(key, loan) { await flows.publishMessage({ name: 'lent', correlationKey: key, variables: { ...loan } }); }
+module.exports = ${names};`;
+  const cases = {
+    id: ['stored', 'await byId(id);'],
+    text: ['stored', 'await byTitle(flag);'],
+    fields: ['stored', 'await byFields(flag);'],
+    pattern: ['stored', 'await byPattern({ id });'],
+    message: ['JSON', 'await given({ id });'],
+    spread: ['JSON', "await copied('a', flag);"],
+  };
+  const mapCases = (pick) => Object.fromEntries(Object.entries(cases).map(([name, each]) => [name, each[pick]]));
+  const { run, rewrite, read } = await plannedProject(
+    { ...script(`const ${names} = require('./flows');`, mapCases(1)), 'src/flows.js': publishers },
+    ['@camunda8/sdk'],
+  );
+
+  const asked = (await run('scan')).findings.map(({ handler, rewrite: { questions } }) => [
+    handler.name,
+    questions.map(({ text }) => /stored(?=.*twice, late)|JSON/.exec(text)?.[0]).join(),
+  ]);
+  expect(Object.fromEntries(asked)).toEqual(mapCases(0));
+
+  expect(await rewrite('id', '--answer', 'entry:src/flows.js:byId=no')).toMatchObject({ outcome: 'refused' });
+  expect(await rewrite('id', '--answer', 'entry=yes')).toMatchObject({ outcome: 'written' });
+  expect(read('src/loans.js')).toContain("capture(storedCall('byId'");
+
+  const closed = await rewrite('fields', '--answer', 'gap=close');
+  expect(closed.questions).toMatchObject([{ text: expect.stringMatching(/^(?!.*JSON).*twice, late/) }]);
+  await rewrite('fields', '--answer', 'gap=close', '--answer', 'entry=yes');
+  expect(read('src/loans.js')).toContain("callBus('byFields', 0, { idIn: false })");
+});

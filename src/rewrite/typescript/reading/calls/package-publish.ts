@@ -43,11 +43,9 @@ export function findPackagePublish(
   const wrapped = unwrap(ts.isIdentifier(callee) ? call.expression : client);
   const isCaptured = code.generatedName(wrapped) === 'capture';
   const step = { kind: 'publish', node: call, call, client, method, bus: callBusRewriter, isCaptured, frame } as const;
-  const isCapturedWith = (bus: string): boolean =>
-    [wrapped, call.parent.parent].some((node) => capturesWith(code, bus, node, call));
   // A trace without findings may be cached for other handlers.
   const chosen = findings.length === 0 ? [] : (code.context.storedCalls ?? []);
-  if (isCapturedWith('storedCall') || chosen.some((span) => isSameSpan(span, rangeOf(call))))
+  if (isCapturedWith(code, 'storedCall', call) || chosen.some((span) => isSameSpan(span, rangeOf(call))))
     return { ...step, repeated: { at: 'function' } };
   if (resolved.effects.write) return null;
   // A bound or promisified method, as in `const send = promisify(…); send(event)`, has no client at its call.
@@ -56,7 +54,7 @@ export function findPackagePublish(
   if (findings.some(isSameCallee)) return step;
   // A call that an earlier rewrite has captured is a publish in every handler that reaches it, and each of those needs
   // its route.
-  const hasCallBus = isCapturedWith('callBus');
+  const hasCallBus = isCapturedWith(code, 'callBus', call);
   // So is a call that the rewrite of another handler will capture, hence the findings of the whole scan.
   const allFindings = findings.length === 0 ? [] : code.context.analysis.result.findings;
   const knownClient = repeatedClientOf(code, call, frame);
@@ -67,6 +65,13 @@ export function findPackagePublish(
   const repeated = allFindings.length === 0 ? null : findPublishWrapper(code, call, trace);
   if (repeated === null) return null;
   return { ...step, repeated };
+}
+
+/** True if a rewrite has wrapped a call with this bus. */
+export function isCapturedWith(code: Code, bus: 'callBus' | 'storedCall', call: ts.CallExpression): boolean {
+  const callee = getCallee(call);
+  const wrapped = unwrap(ts.isPropertyAccessExpression(callee) ? callee.expression : call.expression);
+  return [wrapped, call.parent.parent].some((node) => capturesWith(code, bus, node, call));
 }
 
 /** True if `node` is `capture(bus(…), client)`, or a `captureCall(bus(…), () => call)` around `call`. */

@@ -52,27 +52,6 @@ const listModelsNamed = oncePerService((code, name: string): readonly Model[] =>
   return findInSources(code, new RegExp(String.raw`(?:\bclass |\.define\(\s*['"])${name}\b`), isNamed);
 });
 
-/** The methods by which a row saves, deletes or reads itself. Any other may be that of an association. */
-const ROW_METHODS = /^(?:save|update|destroy|restore|increment|decrement|reload|\$query)$/;
-const ROW_FINDERS = /^(?:findOne|findByPk|findById|create|build)$/;
-
-/** Returns the model of a row on which a query is made: `this` in a model, a typed parameter, or the result of a finder. */
-export function findModelOfRow(code: Code, root: ts.Expression): Model | null {
-  const { parent } = root;
-  if (!ts.isPropertyAccessExpression(parent) || !ROW_METHODS.test(parent.name.text)) return null;
-  const [end, other] = endsOf(code, root);
-  if (end === undefined || other !== undefined) return null;
-  if (end.kind === ts.SyntaxKind.ThisKeyword) {
-    const owner = ts.findAncestor(end, (node) => ts.isFunctionLike(node) && !ts.isArrowFunction(node))?.parent;
-    return owner !== undefined && ts.isClassLike(owner) ? findModel(code, owner) : null;
-  }
-  if (ts.isNewExpression(end)) return findModel(code, end.expression);
-  if (ts.isCallExpression(end)) return ROW_FINDERS.test(methodOf(end)) ? findModelOfReceiver(code, end) : null;
-  const type = ts.isIdentifier(end) ? findVariable(end, end.text) : null;
-  const name = type !== null && ts.isParameter(type) ? type.type : undefined;
-  return name !== undefined && ts.isTypeReferenceNode(name) ? findModel(code, name.typeName) : null;
-}
-
 /** Returns `repository` for TypeORM's `repository.extend({ … })`, and for `this` in one of those methods. */
 function findExtendedRepository(value: ts.Expression): ts.Expression | null {
   const isThis = value.kind === ts.SyntaxKind.ThisKeyword;

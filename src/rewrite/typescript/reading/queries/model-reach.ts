@@ -10,19 +10,11 @@ import { methodOf } from '../code/method-name.js';
 import { findInSources, isInSources } from '../code/sources.js';
 import type { QueryStep } from '../code/steps.js';
 import { keyOf, propertiesOf } from '../values/origins.js';
-import {
-  findModel,
-  findModelOfReceiver,
-  findModelOfRow,
-  nameOfModel,
-  withBaseClasses,
-  type Model,
-} from './model-definitions.js';
+import { listHeldModels } from './held-models.js';
+import { findModel, findModelOfReceiver, nameOfModel, withBaseClasses, type Model } from './model-definitions.js';
 
 /** `unknown`: the source does not show the query's model. */
 export type Reach = 'own' | 'possible' | 'none' | 'unknown';
-
-type Query = Pick<QueryStep, 'node' | 'root' | 'action' | 'orm'>;
 
 /** Words by which a query loads or writes related models. */
 const USES_RELATIONS = /relat|join|Graph|include|populate|with|eager/i;
@@ -32,9 +24,20 @@ const IMPLICIT_WRITES = /\bcascade\s*:|\bhooks: true/;
 const RELATION = /\b(?:belongsTo(?:Many)?|has(?:One|Many)|(?:One|Many)To(?:One|Many)|modelClass)\b/i;
 const MAX_INCLUDE_DEPTH = 6;
 
-export function findReach(code: Code, query: Query, model: Model): Reach {
-  const own = findModel(code, findRepositoryCall(query.node) ?? query.root) ?? findModelOfRow(code, query.root);
-  if (own === null) return 'unknown';
+export function findReach(code: Code, query: QueryStep, model: Model): Reach {
+  const [reach = 'unknown', other] = new Set(
+    listModels(code, query).map((own) => findReachFrom(code, query, own, model)),
+  );
+  return other === undefined ? reach : 'possible';
+}
+
+/** Returns the models of which a query is made on one. */
+const listModels = oncePerView((code, query: QueryStep): readonly Model[] => {
+  const named = findModel(code, findRepositoryCall(query.node) ?? query.root);
+  return named === null ? listHeldModels(code, query) : [named];
+});
+
+function findReachFrom(code: Code, query: QueryStep, own: Model, model: Model): Reach {
   if (withBaseClasses(code, own).includes(model)) return 'own';
   const isReached = (each: Model | null): boolean => each === null || sharesRows(code, each, model);
   if (isReached(own)) return 'possible';

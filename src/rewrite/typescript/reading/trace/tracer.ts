@@ -501,10 +501,8 @@ export class Tracer {
    * `captureCall` around it.
    */
   private visitPublish(call: ts.CallExpression, node: ts.CallExpression, frame: TraceFrame): boolean {
-    // The new `Code` has no joined pool, so a wrapper's flush by a timer is traced instead of being set aside as
-    // background work.
     const ofPackage = findPackagePublish(this.code, this.findings, { call, frame }, (root) =>
-      new Tracer(new Code(this.code.context), [], new Verdict({})).trace(root),
+      traceApart(this.code, root),
     );
     if (ofPackage !== null) {
       this.steps.push({ ...ofPackage, node, isCaptured: node !== call || ofPackage.isCaptured });
@@ -820,4 +818,9 @@ function isCallback(node: ts.Expression): node is ts.ArrowFunction | ts.Function
 
 function isQueryOrPublish(step: TraceStep): boolean {
   return isQuery(step) || isPublish(step);
+}
+
+/** Traces a publisher by itself. Without a joined pool, its flush by a timer is not set aside as background work. */
+export function traceApart(code: Code, root: TraceFrame): readonly TraceStep[] {
+  return new Tracer(new Code(code.context), [], new Verdict({})).trace(root);
 }

@@ -12,8 +12,14 @@
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode } from '../../../../editing/ast.js';
 import { quoted, type TextStyle } from '../../../../editing/style.js';
-import { entryQuestion, packageQuestion, repeatQuestion } from '../../../engine/questions/messages.js';
+import {
+  entryQuestion,
+  ownMessageQuestion,
+  packageQuestion,
+  repeatQuestion,
+} from '../../../engine/questions/messages.js';
 import { questionId } from '../../../engine/verdict.js';
+import { makesOwnMessage } from '../../reading/calls/own-messages.js';
 import { isPlainFunction, callName } from '../../reading/calls/package-publish.js';
 import type { Code } from '../../reading/code/code.js';
 import { describe, fileOf, isStoredCall, rangeOf, type PublishStep } from '../../reading/code/steps.js';
@@ -49,7 +55,8 @@ export function capturePackagePublish(state: ScopeState, step: PublishStep): voi
   askToRepeat(state, step, bodyAt);
   if (!edits.isNew(call, 'send')) return;
   const { style } = edits.set.open(fileOf(call));
-  const shape = knownClient === null ? null : renderShape(knownClient, style);
+  const hasOwnMessage = repeated?.at === 'entry' && makesOwnMessage(code, call);
+  const shape = renderShape(knownClient ?? (hasOwnMessage ? { idIn: false } : {}), style);
   const busArguments = [quoted(style, name)];
   if (bodyAt !== 0 || shape !== null) busArguments.push(String(bodyAt));
   if (shape !== null) busArguments.push(shape);
@@ -76,7 +83,7 @@ export function wrapCall({ edits }: ScopeState, step: PublishStep, bus: string):
 }
 
 /** Returns the last argument of `callBus`, or null if the client needs none. */
-function renderShape({ idIn, hasCallback, hasHandle }: RepeatedClient, style: TextStyle): string | null {
+function renderShape({ idIn, hasCallback, hasHandle }: Partial<RepeatedClient>, style: TextStyle): string | null {
   const fields: string[] = [];
   if (idIn === false) fields.push('idIn: false');
   else if (idIn !== undefined) fields.push(`idIn: ${quoted(style, idIn)}`);
@@ -100,11 +107,16 @@ function askToRepeat({ code, verdict }: ScopeState, step: PublishStep, bodyAt: n
   if (repeated?.at === 'entry') {
     const { holdsBack } = repeated;
     const file = callee?.kind === 'project' ? callee.functions[0]?.file : undefined;
-    const loss = describeLoss(holdsBack);
-    return void verdict.decide({
-      id: questionId('entry', file ?? owner, method),
-      ...entryQuestion({ call: describe(call), position: ordinal(bodyAt), isConfirmed: holdsBack === null, loss }),
-    });
+    const facts = { call: describe(call), isConfirmed: holdsBack === null, loss: describeLoss(holdsBack) };
+    const question = makesOwnMessage(code, call)
+      ? ownMessageQuestion(facts)
+      : entryQuestion({ ...facts, position: ordinal(bodyAt) });
+    if (verdict.decide({ id: questionId('entry', file ?? owner, method), ...question }) === 'no')
+      verdict.refuse(
+        'publisher-does-more',
+        `${describe(call)} can be stored only as a whole, and you have answered that it may not run again.`,
+      );
+    return;
   }
   verdict.decide({ id: questionId('package', owner, method), ...packageQuestion(describe(call), ordinal(bodyAt)) });
 }
