@@ -26,6 +26,7 @@ const analysisLayers = [
   'models/symfony',
   'paths',
   'warnings',
+  'stakes',
   'findings',
 ].map((folder) => `src/analysis/${folder}`);
 

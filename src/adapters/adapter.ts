@@ -91,7 +91,9 @@ export interface PublishMatcher {
   readonly prefixes?: readonly string[];
   /** The arguments name jobs as those of Bull's `add` and `addBulk` do. */
   readonly namesJobs?: boolean;
-  /** Only who is connected at that moment gets it. */
+  /** What carries it, if that keeps no message for a subscriber that is not connected. Its findings are warnings that name this. */
+  readonly notKeptBy?: string;
+  /** Only who is connected at that moment gets it, and the scan knows them: one whose listeners only look on is no finding. */
   readonly isFleeting?: boolean;
   /** Where the arguments name no destination, what the receiver was made for does: a queue, a topic. `first`: it does so also where they do. */
   readonly isForOne?: boolean | 'first';

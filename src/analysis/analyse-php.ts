@@ -1,6 +1,7 @@
 import { buildCatalog } from '../adapters/catalog.js';
 import type { Config, WrapperConfig } from '../core/config.js';
 import { applies } from '../core/heuristic.js';
+import type { IdleComment } from '../core/ignore-comment.js';
 import { phaseCounter, type OnProgress } from '../core/progress.js';
 import type { SkippedFile } from '../core/report.js';
 import { linkDeclarations, phpFrontend } from '../frontends/php/index.js';
@@ -11,6 +12,7 @@ import type { RereadWorkspace } from '../workspace/workspace.js';
 import { withAnalysisCache } from './cache.js';
 import { analyseProgram, type ProgramAnalysis } from './findings/analyse-program.js';
 import { DOCS_FOLDER } from './heuristics/control-flow.js';
+import { applyIgnoreComments } from './ignored.js';
 import { phpModel } from './models/php/index.js';
 import { bufferingMethods } from './models/symfony/buffers.js';
 import { symfonyModel } from './models/symfony/index.js';
@@ -23,6 +25,7 @@ import { testCodeIn } from '../frontends/php/test-code.js';
 
 export interface PhpAnalysis extends ProgramAnalysis {
   readonly program: Program;
+  readonly idleComments: readonly IdleComment[];
   /** Sources and configuration files that could not be read. */
   readonly skipped: readonly SkippedFile[];
 }
@@ -93,5 +96,11 @@ export function analysePhp(workspace: RereadWorkspace, config: Config, onProgres
       skipped: unread,
     }),
   );
-  return { ...found, program, skipped: [...applications.flatMap(({ problems }) => problems), ...reader.skipped] };
+  const files = [...facts.keys()].filter((file) => unread.every((each) => each.file !== file));
+  return {
+    ...found,
+    ...applyIgnoreComments(found.findings, { files, workspace, frontend: phpFrontend }),
+    program,
+    skipped: [...applications.flatMap(({ problems }) => problems), ...reader.skipped],
+  };
 }

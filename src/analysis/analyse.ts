@@ -18,6 +18,7 @@ import type { Analysis } from './analysis.js';
 import { withAnalysisCache } from './cache.js';
 import { analyseProgram } from './findings/analyse-program.js';
 import { DOCS_FOLDER } from './heuristics/control-flow.js';
+import { applyIgnoreComments } from './ignored.js';
 import { typescript } from './languages.js';
 import { functionAt, implementationsOf, indexCalls, lookupsIn } from './lookups.js';
 import { withDoctrine } from './php-project.js';
@@ -88,6 +89,7 @@ function withPhp(scripts: Analysis, php: PhpAnalysis, isWanted: (file: string) =
       safe: places(result.safe, php.safe),
       subscribers: places(result.subscribers, php.subscribers),
       unresolved: places(result.unresolved, php.unresolved),
+      idleComments: places(result.idleComments ?? [], php.idleComments),
       stored: [...(result.stored ?? []), ...(php.stored ?? [])],
       skipped: [...result.skipped, ...php.skipped, ...php.notAnalysed],
       otherLanguages: result.otherLanguages?.filter(({ language }) => language !== 'PHP'),
@@ -118,13 +120,11 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
   const { onProgress } = options;
   const isRuntime = isInRuntime;
   const countRead = phaseCounter(onProgress, 'reading', () => sources.length);
-  const candidates = candidatesAmong(
-    sources.filter((file) => {
-      countRead(file);
-      return !isRuntime(file) && !isOfDocs(file) && !frontend.isTestSuite(workspace.read(file) ?? '');
-    }),
-    { workspace, resolve: links.resolve, frontend, catalog, config },
-  );
+  const ownSources = sources.filter((file) => {
+    countRead(file);
+    return !isRuntime(file) && !isOfDocs(file) && !frontend.isTestSuite(workspace.read(file) ?? '');
+  });
+  const candidates = candidatesAmong(ownSources, { workspace, resolve: links.resolve, frontend, catalog, config });
   const reader = fileReader(workspace.read, workspace.caches?.facts, frontend);
   reader.parseAhead('typescript', candidates.files);
   const facts = readReached(candidates.files, sources, { ...links, ...frontend, isRuntime, onProgress }, reader.read);
@@ -158,6 +158,11 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
       }),
   );
   const { calls, notAnalysed } = found;
+  const { findings, idleComments } = applyIgnoreComments(found.findings, {
+    files: [...new Set([...facts.keys(), ...ownSources])].filter((file) => skipped.every((each) => each.file !== file)),
+    workspace,
+    frontend,
+  });
   const isWanted = selector(options.paths ?? []);
   const isSelected = ({ file }: Place): boolean => !isBeside(file) && isWanted(file);
   const isReported = ({ handler, publish }: Finding): boolean => isSelected(handler) || isSelected(publish);
@@ -170,7 +175,8 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
         parsed: facts.size,
         milliseconds: Math.round(performance.now() - started),
       },
-      findings: found.findings.filter(isReported),
+      findings: findings.filter(isReported),
+      idleComments: idleComments.filter(isSelected),
       safe: found.safe.filter(isSelected),
       subscribers: found.subscribers.filter(isSelected),
       stored: found.stored,

@@ -84,6 +84,15 @@ export const staleBaseline: CodeRule = {
   solution: 'Run `outboxify check --update-baseline` and commit the file.',
 };
 
+export const ignoreUnused: CodeRule = {
+  id: 'ignore-unused',
+  title: 'An outboxify-ignore comment has no effect',
+  severity: 'warning',
+  problem:
+    'The dual write that it has left is gone or rewritten, or the comment lacks its rule or its reason. It could excuse a later dual write by accident.',
+  solution: 'Remove it, or write `// outboxify-ignore lost-event: <why>` above the handler or its publishing call.',
+};
+
 export const fileNotRead: CodeRule = {
   id: 'file-not-read',
   title: 'A file could not be read',
@@ -280,6 +289,7 @@ export const codeRules: readonly CodeRule[] = [
   eventMisused,
   protectionNotSure,
   staleBaseline,
+  ignoreUnused,
   missingRoute,
   missingClient,
   confirmsOff,

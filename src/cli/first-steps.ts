@@ -1,6 +1,7 @@
 import { platformOf } from '../adapters/orms.js';
 import { isStorable, type Finding } from '../core/finding.js';
 import type { SavingFlag } from '../core/invocation.js';
+import { isLeftOut } from '../core/stake.js';
 import { hasCodemod } from '../rewrite/typescript/reading/stacks/supported.js';
 import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { CommandContext } from './context.js';
@@ -12,7 +13,7 @@ export async function nextFirstStep(
   { hasConfig, saving }: { readonly hasConfig: boolean; readonly saving?: SavingFlag },
 ): Promise<string | null> {
   if (findings.length === 0) return null;
-  const legacy = findings.filter((finding) => finding.stage === 'legacy' && isStorable(finding));
+  const legacy = findings.filter((finding) => finding.stage === 'legacy' && isStorable(finding) && !isLeftOut(finding));
   if (legacy.length === 0) return "Next: see what is left to do. Run 'outboxify status'.";
   const rewritable = legacy.filter(hasCodemod);
   if (rewritable.length === 0) return "Next: write a checklist of the changes to make by hand. Run 'outboxify plan'.";

@@ -1,7 +1,9 @@
 import type { HeuristicId } from './heuristic.js';
+import type { Ignored } from './ignore-comment.js';
 import type { JobNames } from './jobs.js';
 import type { Protection } from './outcome.js';
 import { isSameSpan, type CallSite, type Place, type Span } from './place.js';
+import type { Stake } from './stake.js';
 import type { Warning } from './warning.js';
 
 /** Order of commit and publish: see the glossary in docs/concepts.md. */
@@ -22,6 +24,8 @@ export type Stage = 'legacy' | 'dual-publish' | 'outbox-only';
 export interface Handler extends Place {
   /** `Class.method`, or the function's name. */
   readonly name: string;
+  /** What its maintainer would call it, where that is not `name`. Only shown: ids and stored records go by `name`. */
+  readonly title?: string;
   readonly entry: Entry;
   /** The whole function, decorators excluded. Internal. */
   readonly span: Span;
@@ -57,6 +61,8 @@ export interface Publish extends Place, JobNames {
   readonly destination: string | null;
   /** The job's name in Bull or BullMQ, if the code fixes exactly one. */
   readonly job?: string;
+  /** What the project's own wrapper calls the job, where the queue is not known and all its jobs have one name. Only shown. */
+  readonly jobTitle?: string;
   readonly awaited: boolean;
   /** Call sites from the handler down to the publish, outermost first; empty when the handler publishes itself. */
   readonly path: readonly CallSite[];
@@ -135,6 +141,9 @@ export interface Finding {
   readonly confidence: Confidence;
   /** Set if only this evidence keeps it from being an error. It can be rewritten like one, and a baseline lists it. */
   readonly warning?: Warning;
+  /** Set if a comment leaves it on purpose. It is then a warning. */
+  readonly ignored?: Ignored;
+  readonly stake?: Stake;
   readonly handler: Handler;
   readonly publish: Publish;
   readonly writes: readonly Write[];

@@ -23,6 +23,27 @@ export function takesJobs(
   return jobs === undefined || jobs.some((name) => taken?.includes(name) ?? !exceptJobs.includes(name));
 }
 
+type Sent = {
+  readonly destination: string | null;
+  readonly job?: string | undefined;
+  readonly jobTitle?: string | undefined;
+};
+
+/** Returns the name of a publish's job for people, if that says more than its destination. */
+export function jobOf({ destination, job, jobTitle = job }: Sent): string | undefined {
+  return jobTitle === UNNAMED_JOB || jobTitle === destination ? undefined : jobTitle;
+}
+
+/** Returns its destination, unless that is only the one name of all jobs. */
+export function queueOf({ destination, jobTitle }: Sent): string | null {
+  return jobTitle === undefined ? destination : null;
+}
+
+/** Names what a publish sends in a heading: its destination, or else its job. */
+export function labelMessage(publish: Sent): string {
+  return queueOf(publish) ?? jobOf(publish) ?? 'destination unknown';
+}
+
 /** Names what a publish sends in a sentence: its job and queue, or else its destination. */
 export function describeMessage(destination: string | null, job: string | undefined): string {
   if (job === undefined || job === UNNAMED_JOB || job === destination) return destination ?? 'the event';

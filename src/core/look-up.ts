@@ -8,6 +8,8 @@ export interface Names {
   readonly file: string;
   /** Missing for a publish that is in no function. */
   readonly name?: string | undefined;
+  /** What reports call it, where that is not its name. */
+  readonly title?: string | undefined;
   /** The ids of its findings. */
   readonly ids?: readonly string[];
   /** True if the argument is a `file:line` that belongs to it. */
@@ -24,6 +26,7 @@ export function lookUp<T>(all: readonly T[], given: string, namesOf: (candidate:
   const ways: readonly ((names: Names) => boolean)[] = [
     ({ name }) => name === given,
     ({ file, name }) => isIn(file, name),
+    ({ file, title }) => title === given || isIn(file, title),
     ({ ids = [] }) => ids.includes(id),
     ({ ids = [] }) => /^[0-9a-f]{4,}$/.test(id) && ids.some((each) => each.startsWith(id)),
     (names) => names.isAt,
@@ -38,7 +41,7 @@ export function lookUp<T>(all: readonly T[], given: string, namesOf: (candidate:
 /** A finding is at the line of its handler, and at each line on the path to its publish. */
 export function namesOfFinding(given: string, { id, handler, publish, witness }: Finding): Names {
   const lines = [publish, ...publish.path, ...witness.filter(({ role }) => role !== 'crash')];
-  return { file: handler.file, name: handler.name, ids: [id], isAt: isAt(given, handler, lines) };
+  return { file: handler.file, name: handler.name, title: handler.title, ids: [id], isAt: isAt(given, handler, lines) };
 }
 
 /** Returns "Did you mean 'a' or 'b'? " for the start of a hint, or nothing if no name is near. */

@@ -1,4 +1,5 @@
 import type { EventFault, Finding, SafePublish, StoredEvent, Subscriber, Unresolved } from './finding.js';
+import type { IdleComment } from './ignore-comment.js';
 import type { Place } from './place.js';
 import type { OutboxSeen } from './outbox.js';
 import type { StacksSeen } from './stacks.js';
@@ -54,6 +55,8 @@ export interface ScanResult {
   readonly stored?: readonly StoredEvent[];
   /** Internal. */
   readonly eventFaults?: readonly EventFault[];
+  /** Internal. */
+  readonly idleComments?: readonly IdleComment[];
   readonly skipped: readonly SkippedFile[];
   readonly unread: readonly UnreadImport[];
   readonly otherLanguages?: readonly OtherLanguage[];

@@ -5,6 +5,7 @@ import type { Place, Span } from './place.js';
 /** Something that a command can be told to work on. */
 interface Named extends Place {
   readonly name: string;
+  readonly title?: string | undefined;
   readonly span: Span;
 }
 
@@ -21,9 +22,16 @@ export function subscriberSubject(subscriber: Subscriber, all: readonly Subscrib
   return wordFor(subscriber, all) ?? lineSubject(subscriber);
 }
 
+/** What a report calls it. */
+export function titleOf({ name, title = name }: Pick<Named, 'name' | 'title'>): string {
+  return title;
+}
+
 /** How a person calls it: the name, with the file where others are called alike. */
 export function labelOf(named: Named, all: readonly Named[]): string {
-  return wordFor(named, all) ?? fullNameOf(named);
+  if (named.title === undefined) return wordFor(named, all) ?? fullNameOf(named);
+  const isOnly = all.every((other) => titleOf(other) !== named.title || isSameFunction(other, named));
+  return isOnly ? named.title : `${named.file}#${named.title}`;
 }
 
 /** Whether a person who names a place means this: the line where it begins, or `extra` lines that belong to it. */

@@ -1,8 +1,10 @@
 import type { HeuristicId } from './heuristic.js';
 import type { Place } from './place.js';
 
-/** Evidence that a message does not announce the write next to it. */
+/** Evidence that a message does not announce the write next to it, or that an outbox would not save it. */
 export type WarningReason =
+  /** Its broker keeps nothing for a subscriber that is not connected. */
+  | 'not-kept'
   /** It is published only if sending the same data directly has failed. */
   | 'fallback'
   /** A job that has failed enqueues its next attempt. */

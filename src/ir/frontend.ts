@@ -2,7 +2,7 @@ import type { DisabledHeuristics } from '../core/heuristic.js';
 import type { Span } from '../core/place.js';
 import type { SkippedFile } from '../core/report.js';
 import type { Workspace } from '../workspace/workspace.js';
-import type { FileFacts } from './facts.js';
+import type { FileFacts, Range } from './facts.js';
 import type { ModuleLinks } from './modules.js';
 
 /** How a call tells its caller to stop: by returning false, or by throwing. */
@@ -14,6 +14,11 @@ export interface AnswerUse {
   readonly ranges: readonly Span[];
   /** How the function around the call passes the signal on to its own caller. */
   readonly passes: Signal | null;
+}
+
+export interface MarkedComment extends Range {
+  /** The statement or declaration that it stands above, behind or in. Null if there is none. */
+  readonly subject: Range | null;
 }
 
 /** What a file says, or why it is passed over. `problem`: a syntax error, despite which most of the file was read. */
@@ -33,6 +38,8 @@ export interface Frontend {
   /** Changes whenever `read` may return something else for the same text. It is part of the cache's keys. */
   readonly version: () => string;
   readonly linkModules: (workspace: Workspace) => ModuleLinks;
+  /** Returns the comments that contain a text. */
+  readonly findMarkedComments: (file: string, text: string, mark: string) => readonly MarkedComment[];
   /** Returns the code that depends on the result of the call at `span`. */
   readonly findAnswerUse: (text: string, span: Span, signal: Signal) => AnswerUse;
 }

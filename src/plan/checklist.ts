@@ -6,7 +6,8 @@ import { canLoseEvent, CRASH_LEAVES } from '../core/protection.js';
 import { bearsCopies, type Finding, type Subscriber } from '../core/finding.js';
 import { describeOtherProtections } from '../core/record-words.js';
 import { recordMessage } from '../core/rewrite-record.js';
-import { subscriberSubject } from '../core/subject.js';
+import { describeStake } from '../core/stake.js';
+import { subscriberSubject, titleOf } from '../core/subject.js';
 import { canRepeat, isRepeated, listServiceCopies } from './copies.js';
 import { mayBeDiscarded } from './discards.js';
 import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
@@ -24,10 +25,11 @@ import type { Block, Item, Line } from './document.js';
 import { audienceOf } from './event-map.js';
 import { findProtection, OUTAGE_ONLY, putGapsLast } from './gaps.js';
 import type { HandlerState } from './handlers.js';
+import { isLeft, listLeftOut } from './left-out.js';
 import { MAIL_ADVICE } from './mails.js';
 import { code, text } from './markdown.js';
 import { describeMeasured, lowerToMeasured, measureProtection } from './measured.js';
-import { canRelayInside, storedSubscribers } from './next.js';
+import { canRelayInside, listMessages, storedSubscribers } from './next.js';
 import { proofSentence } from './proof-text.js';
 import { findShownProof, isDisproved } from './proofs.js';
 import { gateReason } from './reasons.js';
@@ -64,15 +66,17 @@ const noRewrite = 'by hand, because outboxify cannot verify a rewrite';
 export function checklist(input: ChecklistInput): readonly Block[] {
   const { facts } = input;
   const services = facts.services.filter((service) => service.handlers.length > 0 || service.subscribers.length > 0);
-  const events = [...new Set(facts.handlers.flatMap((handler) => handler.events))];
+  const planned = facts.handlers.filter((handler) => !isLeft(handler));
+  const events = [...new Set(planned.flatMap((handler) => handler.events))];
   const blocks: readonly Block[] = [
     summary,
     section('services', 'Services'),
     ...services.map((service) => serviceBlock(service, facts)),
     section('handlers', 'Handlers, highest priority first'),
-    ...putGapsLast(facts.handlers, input.rewriteOf).map((handler) =>
+    ...putGapsLast(planned, input.rewriteOf).map((handler) =>
       handlerBlock(handler, handlerKey(handler, facts.handlers), input),
     ),
+    ...leftOutBlocks(facts),
     { ...section('events', 'Events'), folded: foldedHalf },
     ...events.map((event) => ({ ...eventBlock(event, input), folded: [] })),
     ...mailBlocks(facts),
@@ -243,7 +247,7 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
     handler.entry,
     count(handler.subscribers.length, 'subscriber'),
     ...(handler.awaited ? [] : ['not awaited']),
-    ...handler.events.map(code),
+    ...listMessages(handler).map(code),
     code(handler.file),
   ];
   const first = handler.stage === 'legacy' ? verdictOf(handler, rewriteOf) : null;
@@ -257,10 +261,11 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
   });
   const needsTask = first !== null || canLoseEvent(findProtection(handler, rewriteOf));
   const around = (secondHalf: readonly Line[]): readonly Line[] => [
-    `### ${code(handler.name)}`,
+    `### ${code(titleOf(handler))}`,
     '',
     about.join(' · '),
     '',
+    ...[...new Set(handler.findings.flatMap((each) => describeStake(each) ?? []))].flatMap((each) => [text(each), '']),
     ...rewriteLines(handler, 'dual-publish', {
       verdict: first,
       questions,
@@ -431,6 +436,12 @@ function inboxLines(
       : [`  It covers the jobs ${subscriber.inboxJobs.map(code).join(', ')}.`]),
     ...(verdict === undefined ? [] : [`  ${isLater ? 'Not yet: ' : ''}${text(verdict.message)} (${verdict.code})`]),
   ];
+}
+
+function leftOutBlocks({ handlers }: ProjectFacts): readonly Block[] {
+  const items = listLeftOut(handlers).map(({ name, reason }) => `- ${code(name)}: ${text(reason)}`);
+  const intro = `No step waits for these. ${command('rewrite <name> --to dual-publish')} still rewrites one.`;
+  return items.length === 0 ? [] : [{ key: 'left-out', lines: ['## Left as they are', '', intro, '', ...items] }];
 }
 
 /** A mail leaves the list once the scan no longer finds it. */

@@ -1,6 +1,7 @@
 /** Finds the one obstacle that keeps most handlers of a service from being rewritten or protected. */
 import type { ServiceConfig } from '../core/config.js';
 import type { Finding } from '../core/finding.js';
+import { isLeftOut } from '../core/stake.js';
 import { serviceOf } from '../workspace/services.js';
 import type { RewriteVerdict } from './checklist.js';
 
@@ -13,7 +14,9 @@ export function groupOpenHandlers(
   services: readonly ServiceConfig[],
   findings: readonly Finding[],
 ): readonly (readonly [string, readonly Handler[]])[] {
-  const open = findings.filter((each) => each.stage === 'legacy' && each.publish.transport !== 'in-process');
+  const open = findings.filter(
+    (each) => each.stage === 'legacy' && each.publish.transport !== 'in-process' && !isLeftOut(each),
+  );
   const handlers = [...Map.groupBy(open, ({ handler }) => `${handler.file}:${handler.span.start}`).values()];
   const byService = Map.groupBy(handlers, ([first]) => serviceOf(services, first?.handler.file ?? '')?.name ?? '');
   return [...byService].filter(([name, own]) => name !== '' && own.length >= MIN_HANDLERS);

@@ -18,6 +18,7 @@ import type { Protection } from '../core/outcome.js';
 import { isWithin } from '../core/place.js';
 import { weakestOf } from '../core/protection.js';
 import type { ScanResult } from '../core/report.js';
+import { rankOf } from '../core/stake.js';
 import { handlerSubject, labelOf } from '../core/subject.js';
 import { serviceOf } from '../workspace/services.js';
 import { staysAheadOfWrite } from '../rewrite/engine/stage-guard.js';
@@ -29,6 +30,8 @@ export interface HandlerState {
   readonly file: string;
   readonly line: number;
   readonly name: string;
+  /** What its maintainer would call it, where that is not `name`. */
+  readonly title?: string | undefined;
   readonly entry: Entry;
   /** Name of its service; empty where it belongs to none. */
   readonly service: string;
@@ -126,6 +129,7 @@ interface Surroundings {
 
 function toState({ handler, findings, stores }: Group, { result, services, named }: Surroundings): HandlerState {
   const { file, line, name, entry } = handler;
+  const title = titleOfAll(findings) ?? handler.title;
   const stored = stores.flatMap(({ destination }) => (destination === null ? [] : [destination]));
   const events = [...new Set([...findings.map(eventOf), ...stored])];
   const sent = [
@@ -142,6 +146,7 @@ function toState({ handler, findings, stores }: Group, { result, services, named
     file,
     line,
     name,
+    title,
     entry,
     events,
     namedEvents: distinctEvents([
@@ -163,8 +168,14 @@ function toState({ handler, findings, stores }: Group, { result, services, named
     subscribers: result.subscribers.filter((subscriber) => reached.has(subscriber)),
     awaited: findings.every(({ publish }) => publish.awaited),
     subject: handlerSubject(handler, findings[0]?.id ?? null, named),
-    label: labelOf(handler, named),
+    label: labelOf({ ...handler, title }, named),
   };
+}
+
+/** The inner functions of a factory are rewritten together, so its title names them all. */
+function titleOfAll(findings: readonly Finding[]): string | undefined {
+  const titles = new Set(findings.map(({ handler }) => handler.title ?? handler.name));
+  return titles.size > 1 ? [...titles].join(', ') : undefined;
 }
 
 function stageOf(findings: readonly Finding[]): Stage {
@@ -179,9 +190,10 @@ function kindOf(findings: readonly Finding[]): FindingKind | null {
   return findings.some(({ kind }) => kind === 'lost-event') ? 'lost-event' : 'phantom-event';
 }
 
-/** A lost event is noticed by nobody; people and other services wait for http and subscribers; more subscribers, more harm. */
+/** After the stakes: a lost event is noticed by nobody; people and other services wait for http and subscribers; more subscribers, more harm. */
 function byPain(a: HandlerState, b: HandlerState): number {
   return (
+    rankOf(a.findings) - rankOf(b.findings) ||
     kindRank(a) - kindRank(b) ||
     entryRank(a) - entryRank(b) ||
     b.subscribers.length - a.subscribers.length ||

@@ -1,5 +1,6 @@
 import { bearsCopies, type Subscriber } from '../core/finding.js';
 import { invocation, shellWord } from '../core/invocation.js';
+import { jobOf, queueOf } from '../core/jobs.js';
 import type { Reason } from '../core/outcome.js';
 import type { Protection } from '../core/outcome.js';
 import { labelOf, onePerFunction, subscriberSubject } from '../core/subject.js';
@@ -7,7 +8,8 @@ import { canRepeat, isRepeated, listServiceCopies } from './copies.js';
 import { mayBeDiscarded } from './discards.js';
 import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
 import { cutOver, gateFor, inboxes, outboxTable, relayStable, relaySubscribers, repeatsAll } from './gates.js';
-import { subscribersOfStored, type HandlerState } from './handlers.js';
+import { eventOf, subscribersOfStored, type HandlerState } from './handlers.js';
+import { isLeft, isOpen } from './left-out.js';
 import { findActualProtection } from './measured.js';
 import { isSecondHalfOptional, SECOND_HALF } from './recovery.js';
 import { repeatGate } from './repeat-gate.js';
@@ -116,7 +118,7 @@ export function nextLine(progress: Progress): string | null {
   // The first pull request adds the outbox; the plan and the baseline come after it.
   const needsFirstOutbox =
     services.every(({ outbox }) => !outbox.hasCode) &&
-    services.some(({ config, handlers }) => config.orm !== null && handlers.some(({ stage }) => stage === 'legacy'));
+    services.some(({ config, handlers }) => config.orm !== null && handlers.some(isOpen));
   let isFound = false;
   const [first] = eachStep({
     ...progress,
@@ -143,7 +145,7 @@ export function* eachStep(progress: Progress): Generator<NextStep, undefined> {
         .filter(
           (service) =>
             service.obstacle === undefined &&
-            service.handlers.some(({ stage }) => stage === 'legacy') &&
+            service.handlers.some(isOpen) &&
             outboxTable(service.config.name, facts).reasons.length > 0,
         )
         .map((service) => forTable(service, 'outbox')),
@@ -297,7 +299,8 @@ function rewritable(
   to: 'dual-publish' | 'outbox-only',
 ): readonly Target[] {
   const open = facts.handlers.filter(
-    (handler) => handler.stage === from && gateFor(to, handler, facts).length === 0 && canRewrite(handler),
+    (handler) =>
+      handler.stage === from && !isLeft(handler) && gateFor(to, handler, facts).length === 0 && canRewrite(handler),
   );
   return open.map((handler) => handlerTarget(handler, to));
 }
@@ -305,10 +308,21 @@ function rewritable(
 export function handlerTarget(handler: HandlerState, to: 'dual-publish' | 'outbox-only'): Target {
   return {
     name: handler.subject,
-    label: `${handler.label} (${[handler.kind ?? handler.stage, handler.entry, ...handler.events].join(', ')})`,
+    label: `${handler.label} (${[handler.kind ?? handler.stage, handler.entry, ...listMessages(handler)].join(', ')})`,
     database: null,
     args: ['rewrite', handler.subject, '--to', to, '--write'],
   };
+}
+
+/** Returns its events, with the job in place of a queue that is not known. */
+export function listMessages({ events, findings }: HandlerState): readonly string[] {
+  const named = events.flatMap((event) => {
+    const own = findings.filter((finding) => eventOf(finding) === event);
+    return own.length === 0
+      ? event
+      : own.map(({ publish }) => (queueOf(publish) === null ? (jobOf(publish) ?? event) : event));
+  });
+  return [...new Set(named)];
 }
 
 function canUseInbox(subscriber: Subscriber): boolean {

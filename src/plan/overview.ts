@@ -2,9 +2,11 @@ import { bearsCopies, type FindingKind, type Stage, type Subscriber } from '../c
 import { invocation, shellWord } from '../core/invocation.js';
 import type { Protection } from '../core/outcome.js';
 import type { NextCommand, Overview, ServiceRow } from '../core/overview.js';
+import { isLeftOut } from '../core/stake.js';
 import { eventMapOf } from './event-map.js';
 import type { ProjectFacts } from './facts.js';
 import type { HandlerState } from './handlers.js';
+import { isOpen, listLeftOut } from './left-out.js';
 import { countMails } from './mails.js';
 import { findActualProtection } from './measured.js';
 import { nextSteps, type Progress } from './next.js';
@@ -24,9 +26,12 @@ function risksOf(facts: ProjectFacts): readonly string[] {
   const { handlers, mails } = facts;
   // A handler with both kinds of finding counts twice, as in the scan's summary.
   const countOf = (wanted: FindingKind): number =>
-    handlers.filter(({ findings }) => findings.some(({ kind, stage }) => kind === wanted && stage === 'legacy')).length;
+    handlers.filter(({ findings }) =>
+      findings.some((each) => each.kind === wanted && each.stage === 'legacy' && !isLeftOut(each)),
+    ).length;
   const countWith = (wanted: Protection): number =>
     handlers.filter((handler) => handler.stage !== 'legacy' && findActualProtection(handler, facts) === wanted).length;
+  const countLeft = (wanted: string): number => listLeftOut(handlers).filter(({ cause }) => cause === wanted).length;
   const affected = new Set(handlers.flatMap(({ subscribers }) => subscribers));
   const open = [...affected].filter((subscriber) => !bearsCopies(subscriber)).length;
   const risks: readonly (readonly [number, string, string])[] = [
@@ -34,6 +39,8 @@ function risksOf(facts: ProjectFacts): readonly string[] {
     [countWith('gap'), 'rewritten handler', 'can still lose an event in a gap after the commit.'],
     [countWith('conditional'), 'rewritten handler', 'can still lose an event in the runs that have a gap.'],
     [countOf('phantom-event'), 'handler', 'can announce a change that is then rolled back.'],
+    [countLeft('not-kept'), 'handler', 'can lose only messages that the broker would not keep either.'],
+    [countLeft('ignored'), 'handler', 'can go on writing and publishing apart, as a comment says.'],
     [open, 'subscriber', 'would process a duplicate as a new message; an inbox prevents that.'],
   ];
   const sentences = risks
@@ -86,9 +93,7 @@ function nextCommands(progress: Progress): readonly NextCommand[] {
 
 /** The rewrite that a service's outbox table makes possible. */
 function firstRewrite({ facts, canRewrite }: Progress, service: string): readonly NextCommand[] {
-  const handler = facts.handlers.find(
-    (each) => each.service === service && each.stage === 'legacy' && canRewrite(each),
-  );
+  const handler = facts.handlers.find((each) => each.service === service && isOpen(each) && canRewrite(each));
   if (handler === undefined) return [];
   return [
     toCommand("Move the service's first handler to dual-publish", [

@@ -13,8 +13,19 @@ export interface KeyedProblem extends Problem {
   readonly handler: string;
 }
 
-/** What the baseline records of the handlers as they are. */
+/** What the baseline records of the handlers as they are. A dual write that a comment leaves is new again without it. */
 export function toBaseline(handlers: readonly HandlerState[]): readonly BaselineEntry[] {
+  const ignored = listIgnoredIds(handlers);
+  return toEntries(handlers).filter(({ id }) => id === null || !ignored.has(id));
+}
+
+function listIgnoredIds(handlers: readonly HandlerState[]): ReadonlySet<string> {
+  return new Set(
+    handlers.flatMap(({ findings }) => findings).flatMap(({ id, ignored }) => (ignored === undefined ? [] : id)),
+  );
+}
+
+function toEntries(handlers: readonly HandlerState[]): readonly BaselineEntry[] {
   return handlers.flatMap(({ file, name, findings, events }) => {
     const published = findings.map((finding): BaselineEntry => ({
       id: finding.id,
@@ -38,7 +49,8 @@ export function compareWithBaseline(
   baseline: readonly BaselineEntry[] | null,
   notRead: ReadonlySet<string> = new Set(),
 ): readonly KeyedProblem[] {
-  const today = toBaseline(handlers);
+  const today = toEntries(handlers);
+  const ignored = listIgnoredIds(handlers);
   const skipsGuesses = baseline !== null && !listsConfirmedGuess(handlers, baseline);
   const abouts = new Map(handlers.flatMap((handler) => aboutFindings(handler, skipsGuesses)));
   const aboutOf = ({ id, handler }: BaselineEntry): About =>
@@ -57,13 +69,15 @@ export function compareWithBaseline(
       (known) => known.handler === entry.handler && isSameEvent(known, entry) && ![...moved.values()].includes(known),
     );
     if (origin !== undefined) moved.set(entry, origin);
-    return origin === undefined ? [newProblem(entry, about, baseline === null)] : [];
+    return origin === undefined
+      ? [newProblem({ ...entry, handler: about.title ?? entry.handler }, about, baseline === null)]
+      : [];
   });
   const stillGone = gone.filter((known) => ![...moved.values()].includes(known));
   const protectedBefore = (baseline ?? []).filter(({ stage, gap }) => stage !== 'legacy' && gap !== true);
   const newGaps = today.filter((entry) => entry.gap === true && protectedBefore.some((known) => isSame(known, entry)));
   return [
-    ...problems,
+    ...problems.filter(({ key }) => !ignored.has(key)),
     ...newGaps.map((entry) => newGap(entry, aboutOf(entry))),
     ...[...moved].map(([entry, origin]) => move(entry, origin, aboutOf(entry))),
     ...stillGone.map((known) => stale(known, today)),
@@ -86,6 +100,7 @@ function isSameEvent(known: BaselineEntry, { event }: BaselineEntry): boolean {
 interface About {
   readonly line: number;
   readonly fix: string;
+  readonly title?: string | undefined;
   /** Why the finding does not fail the check if it is new. */
   readonly excuse?: string | undefined;
 }
@@ -118,6 +133,7 @@ function aboutFindings(
       id,
       {
         line,
+        title: handler.title,
         excuse: findExcuse(finding, skipsGuesses),
         fix: canRewrite
           ? `${invocation} rewrite ${shellWord(subject)} --to dual-publish --write`

@@ -1,8 +1,10 @@
 import path from 'node:path';
 import { busLabel, OUTBOX, type Finding } from '../core/finding.js';
+import { describeMessage, jobOf, queueOf } from '../core/jobs.js';
 import type { Place } from '../core/place.js';
 import type { ScanResult } from '../core/report.js';
-import { describeWarning } from '../core/warning.js';
+import { byStake, describeStake } from '../core/stake.js';
+import { titleOf } from '../core/subject.js';
 import { findingRules, type RuleText } from './rules.js';
 
 /** One remark on a line of code, as code hosts show it. Findings and problems of the check both become these. */
@@ -17,19 +19,26 @@ export interface Annotation {
   /** Stable across edits that move lines. */
   readonly fingerprint: string;
   readonly steps: readonly (Place & { readonly text: string })[];
+  /** The reason of the comment that leaves it on purpose. It is then only a notice. */
+  readonly justification?: string | undefined;
 }
 
 /** The findings of a scan as annotations, at the line of the handler that publishes. */
 export function toAnnotations(result: ScanResult): readonly Annotation[] {
-  return result.findings.map((finding) => ({
+  return byStake(result.findings).map(annotateFinding);
+}
+
+export function annotateFinding(finding: Finding): Annotation {
+  return {
     rule: finding.kind,
     level: finding.severity,
     place: publishPlace(finding),
-    subject: finding.handler.name,
+    subject: titleOf(finding.handler),
     message: findingSentence(finding),
     fingerprint: finding.id,
     steps: finding.witness.map(({ file, line, text }) => ({ file, line, text })),
-  }));
+    justification: finding.ignored?.reason,
+  };
 }
 
 /** The rules that a scan can report. */
@@ -41,30 +50,32 @@ export function publishPlace({ publish }: Finding): Place {
   return { file, line };
 }
 
-/** What goes wrong, in one sentence, and then any evidence against it. */
+/** What goes wrong, in one sentence, and then any fact about what that costs. */
 export function findingSentence(finding: Finding): string {
-  const risk = describeRisk(finding);
-  return finding.warning === undefined ? risk : `${risk} ${describeWarning(finding.warning)}`;
+  const [risk, stake] = [describeRisk(finding), describeStake(finding)];
+  return stake === undefined ? risk : `${risk} ${stake}`;
 }
 
 function describeRisk({ kind, handler, publish, writes, stage, protection }: Finding): string {
-  const event = publish.destination === null ? 'an event' : `'${publish.destination}'`;
+  const [name, job] = [titleOf(handler), jobOf(publish)];
+  const destination = publish.destination === null ? 'an event' : `'${publish.destination}'`;
+  const event = job === undefined ? destination : describeMessage(queueOf(publish), job);
   const targets = [...new Set(writes.flatMap(({ target }) => (target === null ? [] : [target])))];
   const state =
     targets.length === 0
       ? 'a write'
       : `${targets.slice(0, 3).join(', ')}${targets.length > 3 ? ` and ${targets.length - 3} more` : ''}`;
   if (protection === 'gap')
-    return `${handler.name} commits ${state} before it stores ${event} in the outbox: a crash between the two loses the event.`;
+    return `${name} commits ${state} before it stores ${event} in the outbox: a crash between the two loses the event.`;
   if (protection === 'conditional')
-    return `${handler.name} stores ${event} in the outbox with its last write, unless that has to commit early: a crash in such a run loses the event.`;
+    return `${name} stores ${event} in the outbox with its last write, unless that has to commit early: a crash in such a run loses the event.`;
   if (stage === 'dual-publish')
-    return `${handler.name} stores ${event} in the outbox and still publishes it itself (${busLabel(publish)}).`;
+    return `${name} stores ${event} in the outbox and still publishes it itself (${busLabel(publish)}).`;
   if (publish.bus === OUTBOX)
-    return `${handler.name} stores an event in ${event} outside of the transaction that writes ${state}: ${kind === 'lost-event' ? 'a crash between the two loses the event' : 'a rollback leaves an event without its state'}.`;
+    return `${name} stores an event in ${event} outside of the transaction that writes ${state}: ${kind === 'lost-event' ? 'a crash between the two loses the event' : 'a rollback leaves an event without its state'}.`;
   if (kind === 'lost-event')
-    return `${handler.name} commits ${state} and then publishes ${event} (${busLabel(publish)}): a crash between the two loses the event.`;
-  return `${handler.name} publishes ${event} (${busLabel(publish)}) before ${state} is committed: a rollback leaves an event without its state.`;
+    return `${name} commits ${state} and then publishes ${event} (${busLabel(publish)}): a crash between the two loses the event.`;
+  return `${name} publishes ${event} (${busLabel(publish)}) before ${state} is committed: a rollback leaves an event without its state.`;
 }
 
 /** Where formats that require a location show a problem that has no file, such as one in a live table. */

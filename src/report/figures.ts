@@ -13,6 +13,10 @@ export interface Figures {
   readonly guessed: number;
   /** Handlers with evidence that a message does not announce the write. */
   readonly lowered: number;
+  /** Handlers with a message that its broker would not keep either. */
+  readonly notKept: number;
+  /** Handlers that a comment leaves on purpose, in whole or in part. */
+  readonly ignored: number;
   /** Rewritten handlers that a crash can still cost their event. */
   readonly gaps: number;
   /** The same, but only in a run whose write commits early. */
@@ -27,7 +31,8 @@ export interface Figures {
 }
 
 export function countFigures(result: ScanResult): Figures {
-  const { findings, safe, unresolved, stacks } = result;
+  const { safe, unresolved, stacks } = result;
+  const findings = result.findings.filter(({ ignored }) => ignored === undefined);
   return {
     isComplete: listNotRead(result).length + unresolved.length === 0,
     knowsWrites: stacks.hasOrm,
@@ -38,7 +43,9 @@ export function countFigures(result: ScanResult): Figures {
       findings,
       (finding) => isLegacy(finding) && finding.publish.transport !== 'in-process' && !isForOutbox(finding),
     ),
-    lowered: countHandlers(findings, ({ warning }) => warning !== undefined),
+    lowered: countHandlers(findings, ({ warning }) => warning !== undefined && warning.reason !== 'not-kept'),
+    notKept: countHandlers(findings, ({ warning }) => warning?.reason === 'not-kept'),
+    ignored: countHandlers(result.findings, ({ ignored }) => ignored !== undefined),
     gaps: countHandlers(findings, ({ protection }) => protection === 'gap'),
     conditional: countHandlers(findings, ({ protection }) => protection === 'conditional'),
     dual: countHandlers(findings, ({ stage, protection }) => stage === 'dual-publish' && !canLoseEvent(protection)),
@@ -67,6 +74,8 @@ export function figuresSentence({
   inProcess,
   guessed,
   lowered,
+  notKept,
+  ignored,
   gaps,
   conditional,
   dual,
@@ -91,6 +100,14 @@ export function figuresSentence({
   if (lowered > 0)
     parts.push(
       `${parts.length === 0 ? count(lowered, 'handler') : formatCount(lowered)} ${lowered === 1 ? 'publishes' : 'publish'} a message that does not seem to announce the write`,
+    );
+  if (notKept > 0)
+    parts.push(
+      `${parts.length === 0 ? count(notKept, 'handler') : formatCount(notKept)} can lose a message that the broker would not keep either`,
+    );
+  if (ignored > 0)
+    parts.push(
+      `${parts.length === 0 ? count(ignored, 'handler') : formatCount(ignored)} ${ignored === 1 ? 'is' : 'are'} left on purpose`,
     );
   if (gaps > 0)
     parts.push(`${parts.length === 0 ? count(gaps, 'handler') : formatCount(gaps)} can still lose an event in a gap`);
@@ -117,8 +134,10 @@ export function totalsSentence(result: ScanResult): string | null {
   const { findings } = result;
   const handlers = countHandlers(findings, () => true);
   if (handlers === findings.length) return null;
-  const { lost, phantom, inProcess, guessed, lowered, gaps, conditional, dual } = countFigures(result);
-  const overlaps = lost + phantom + inProcess + guessed + lowered + gaps + conditional + dual > handlers;
+  const { lost, phantom, inProcess, guessed, lowered, notKept, ignored, gaps, conditional, dual } =
+    countFigures(result);
+  const overlaps =
+    lost + phantom + inProcess + guessed + lowered + notKept + ignored + gaps + conditional + dual > handlers;
   const totals = `In all: ${count(findings.length, 'finding')} in ${count(handlers, 'handler')}.`;
   return overlaps ? `${totals} A handler counts once for each kind that it has.` : totals;
 }
@@ -136,13 +155,13 @@ function formatCount(number: number): string {
   return number.toLocaleString('en-US');
 }
 
-/** Findings by file, both in the order of the scan. */
-export function byFile(findings: readonly Finding[]): ReadonlyMap<string, readonly Finding[]> {
-  const groups = new Map<string, Finding[]>();
+/** Splits the findings wherever the file changes, so their order stays. */
+export function byFile(findings: readonly Finding[]): readonly (readonly [string, readonly Finding[]])[] {
+  const runs: [string, Finding[]][] = [];
   for (const finding of findings) {
-    const group = groups.get(finding.handler.file) ?? [];
-    group.push(finding);
-    groups.set(finding.handler.file, group);
+    const last = runs.at(-1);
+    if (last?.[0] === finding.handler.file) last[1].push(finding);
+    else runs.push([finding.handler.file, [finding]]);
   }
-  return groups;
+  return runs;
 }

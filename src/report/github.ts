@@ -8,14 +8,14 @@ export function renderGithub(annotations: readonly Annotation[], folder = ''): s
   return annotations.map((each) => toCommand(each, folder)).join('');
 }
 
-function toCommand({ rule, level, place, subject, message }: Annotation, folder: string): string {
+function toCommand({ rule, level, place, subject, message, justification }: Annotation, folder: string): string {
   const properties = [
     ...(place === null
       ? []
       : [`file=${escapeProperty(toRepositoryPath(folder, place.file))}`, `line=${Math.max(1, place.line)}`]),
     `title=${escapeProperty(`${rule}: ${subject}`)}`,
   ];
-  return `::${level} ${properties.join(',')}::${escapeText(message)}\n`;
+  return `::${justification === undefined ? level : 'notice'} ${properties.join(',')}::${escapeText(message)}\n`;
 }
 
 /** A line end would end the command, and let what follows be read as another one. */

@@ -3,6 +3,8 @@ import type { OutboxPlace, OutboxSeen } from '../core/outbox.js';
 import type { CallSite } from '../core/place.js';
 import { passedOver, type ScanResult } from '../core/report.js';
 import { stackSentence } from '../core/stacks.js';
+import { byStake } from '../core/stake.js';
+import { titleOf } from '../core/subject.js';
 import { isOneOff, splitOneOffs } from '../core/one-off.js';
 import type { RewriteVerdict } from '../plan/checklist.js';
 
@@ -36,31 +38,40 @@ export function toJsonReport(result: ScanResult, { tool, rewriteOf = () => notLo
       parsed: result.stats.parsed,
       milliseconds: Math.round(result.stats.milliseconds),
     },
-    findings: splitOneOffs(result.findings)
+    findings: splitOneOffs(byStake(result.findings))
       .flat()
       .map((finding) => toJsonFinding(finding, rewriteOf(finding))),
     safe: result.safe.map(toJsonSafe),
     subscribers: result.subscribers.map(toJsonSubscriber),
     ...(result.outboxes === undefined ? {} : { outboxes: result.outboxes.map(toJsonOutbox) }),
     unresolved: [
-      ...result.unresolved.map(({ file, line, text, hint }) => ({ file, line, text, hint })),
-      ...result.unread.map(({ file, line, specifier, hint }) => ({ file, line, text: `import '${specifier}'`, hint })),
+      ...result.unresolved.map(({ file, line, text, cause, hint }) => ({ file, line, text, cause, hint })),
+      ...result.unread.map(({ file, line, specifier, hint }) => ({
+        file,
+        line,
+        text: `import '${specifier}'`,
+        cause: 'an import leads to code that was not read',
+        hint,
+      })),
       ...result.stacks.unsupported.map((stack) => ({
         file: stack.file,
         line: 1,
         text: stack.title,
+        cause: 'a data layer is not supported',
         hint: stackSentence(stack, result.stacks.supported),
       })),
       ...(result.otherLanguages ?? []).map(({ language, files }) => ({
         file: files[0],
         line: 1,
         text: language,
+        cause: 'a language is not read',
         hint: `${language} is not read, so dual writes in it are not in this result. Files: ${files.length}.`,
       })),
       ...result.skipped.map((skipped) => ({
         file: skipped.file,
         line: skipped.line ?? 1,
         text: skipped.reason,
+        cause: 'a file was skipped',
         hint: passedOver(skipped),
       })),
     ],
@@ -74,6 +85,7 @@ export function renderJson(result: ScanResult, options: JsonOptions): string {
 /** One finding in the published shape; `explain --format json` prints it, too. */
 export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object {
   const { id, kind, severity, confidence, handler, publish, writes, witness, stage, partialCommits } = finding;
+  const job = publish.jobTitle ?? publish.job;
   const protection = finding.protection ?? rewrite.protection;
   return {
     id,
@@ -81,14 +93,16 @@ export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object
     severity,
     confidence,
     ...(finding.warning === undefined ? {} : { warning: finding.warning }),
-    handler: { file: handler.file, line: handler.line, name: handler.name, entry: handler.entry },
+    ...(finding.ignored === undefined ? {} : { ignored: finding.ignored }),
+    ...(finding.stake === undefined || severity !== 'error' ? {} : { stake: finding.stake }),
+    handler: { file: handler.file, line: handler.line, name: titleOf(handler), entry: handler.entry },
     publish: {
       file: publish.file,
       line: publish.line,
       bus: publish.bus,
       transport: publish.transport,
       destination: publish.destination,
-      ...(publish.job === undefined ? {} : { job: publish.job }),
+      ...(job === undefined ? {} : { job }),
       awaited: publish.awaited,
       path: toJsonPath(publish.path),
     },

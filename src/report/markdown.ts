@@ -1,18 +1,22 @@
 import { busLabel, type Finding } from '../core/finding.js';
+import { jobOf, queueOf } from '../core/jobs.js';
 import { listNotRead, notReadSentence } from '../core/not-read.js';
 import type { ScanResult } from '../core/report.js';
+import { byStake } from '../core/stake.js';
+import { titleOf } from '../core/subject.js';
 import { findingSentence } from './annotation.js';
 import { byFile, count, countFigures, figuresSentence, statsSentence } from './figures.js';
 import { outboxSentence } from './outboxes.js';
 import { remarksOf } from './remarks.js';
 import { describeSafe } from './rules.js';
+import { groupByCause } from './unresolved.js';
 import { ONE_OFF_TITLE, splitOneOffs } from '../core/one-off.js';
 
 /** A report for a wiki, an issue or a pull request. */
 export function renderMarkdown(result: ScanResult): string {
   const parts = ['# Dual writes', `${figuresSentence(countFigures(result))} ${statsSentence(result)}`];
   parts.push(...remarksOf(result).map(escapeText));
-  const [served, oneOffs] = splitOneOffs(result.findings);
+  const [served, oneOffs] = splitOneOffs(byStake(result.findings));
   for (const [file, findings] of byFile(served)) parts.push(`## ${code(file)}`, ...findings.map(findingText));
   if (oneOffs.length > 0) parts.push(`## ${ONE_OFF_TITLE}`, ...oneOffs.map(findingText));
   if (result.safe.length > 0) {
@@ -39,12 +43,17 @@ export function renderMarkdown(result: ScanResult): string {
       (result.outboxes ?? []).map((outbox) => `- ${escapeText(outboxSentence(outbox))}`).join('\n'),
     );
   if (result.unresolved.length > 0) {
-    const rows = result.unresolved.map(({ file, line, text, hint }) => [
-      code(`${file}:${line}`),
-      code(text),
+    const rows = groupByCause(result.unresolved).map(({ cause, size, examples, hint }) => [
+      String(size),
+      cell(cause),
+      examples.map(({ file, line, text }) => `${code(text)} in ${code(`${file}:${line}`)}`).join(', '),
       cell(hint),
     ]);
-    parts.push('## Unresolved calls', table(['where', 'call', 'how to resolve it'], rows));
+    parts.push(
+      '## Unresolved calls',
+      table(['calls', 'cause', 'for example', 'how to resolve the first'], rows),
+      '`--format json` lists each of them.',
+    );
   }
   if (result.skipped.length > 0) {
     parts.push(
@@ -62,12 +71,13 @@ export function renderMarkdown(result: ScanResult): string {
 
 function findingText(finding: Finding): string {
   const { handler, kind, publish, witness, id, confidence } = finding;
+  const message = queueOf(publish) ?? jobOf(publish);
   const steps = witness.map(
     ({ step, file, line, text }) => `${step}. ${escapeText(text)} (${code(`${file}:${line}`)})`,
   );
   return [
-    `### ${code(handler.name)}`,
-    `${code(kind)}, ${code(busLabel(publish))}, ${publish.destination === null ? 'destination unknown' : code(publish.destination)}, ${confidence} confidence, id ${code(id)}`,
+    `### ${code(titleOf(handler))}`,
+    `${code(kind)}, ${code(busLabel(publish))}, ${message === undefined ? 'destination unknown' : code(message)}, ${confidence} confidence, id ${code(id)}`,
     escapeText(findingSentence(finding)),
     steps.join('\n'),
   ]

@@ -1,19 +1,20 @@
 import { formatCause, type Cause } from '../core/causes.js';
 import { busLabel, isForOutbox, type Finding, type Handler, type Write } from '../core/finding.js';
-import { describeMessage } from '../core/jobs.js';
+import { describeMessage, jobOf, labelMessage, queueOf } from '../core/jobs.js';
 import { shellWord } from '../core/invocation.js';
 import { listNotRead, notReadSentence } from '../core/not-read.js';
 import type { Place, Span } from '../core/place.js';
 import { canLoseEvent } from '../core/protection.js';
 import type { ScanResult } from '../core/report.js';
-import { handlerSubject } from '../core/subject.js';
-import { describeWarning } from '../core/warning.js';
+import { byStake, describeStake } from '../core/stake.js';
+import { handlerSubject, titleOf } from '../core/subject.js';
 import { widthOf, wrap } from '../core/wrap.js';
 import { byFile, count, countFigures, figuresSentence, statsSentence, totalsSentence } from './figures.js';
 import { codeLine } from './excerpt.js';
 import { outboxSentence } from './outboxes.js';
 import { remarksOf } from './remarks.js';
 import { cut, link, pad, printable, type TextStyle } from './text.js';
+import { groupByCause } from './unresolved.js';
 import { ONE_OFF_TITLE, splitOneOffs } from '../core/one-off.js';
 
 export interface PrettyOptions {
@@ -50,9 +51,9 @@ interface Layout extends PrettyOptions {
   readonly lineWidth: number;
 }
 
-/** What a person sees: handlers by file, each with the lines that matter, then the numbers. */
+/** What a person sees: handlers by what a loss costs, each with the lines that matter, then the numbers. */
 export function renderPretty(result: ScanResult, options: PrettyOptions): string {
-  const [served, oneOffs] = splitOneOffs(result.findings);
+  const [served, oneOffs] = splitOneOffs(byStake(result.findings));
   const title = oneOffs.length === 0 ? '' : options.style.bold(ONE_OFF_TITLE);
   const obstacles = (options.obstacles ?? []).map((text) =>
     wrap(printable(text), options.width ?? Infinity).join('\n'),
@@ -78,14 +79,16 @@ export function renderWitnesses(findings: readonly Finding[], options: PrettyOpt
     codeWidth: Math.min(limit, Math.max(30, ...rows.map(({ code }) => [...code].length))),
     lineWidth: Math.max(3, ...rows.map(({ place }) => String(place?.line ?? '').length)),
   };
-  return [...byFile(findings)].map(([file, ofFile]) => fileBlock(file, ofFile, layout)).join('\n\n');
+  return byFile(findings)
+    .map(([file, ofFile]) => fileBlock(file, ofFile, layout))
+    .join('\n\n');
 }
 
 function fileBlock(file: string, findings: readonly Finding[], layout: Layout): string {
   const [first] = findings;
   const title = layout.style.underline(printable(file));
   const linked = layout.urlOf && first ? link(title, layout.urlOf({ file, line: first.handler.line })) : title;
-  const handlers = Map.groupBy(findings, ({ handler }) => `${handler.span.start} ${handler.name}`);
+  const handlers = Map.groupBy(findings, ({ handler }) => `${handler.span.start} ${titleOf(handler)}`);
   return `${linked}\n${[...handlers.values()].map((own) => handlerBlock(own, layout)).join('\n\n')}`;
 }
 
@@ -97,12 +100,12 @@ function handlerBlock(findings: readonly Finding[], layout: Layout): string {
     const [finding] = group;
     const command = commands[at] ?? null;
     return [
-      ...headLines(at === 0 ? printable(finding.handler.name) : '', finding, layout),
+      ...headLines(at === 0 ? printable(titleOf(finding.handler)) : '', finding, layout),
       ...bodyLines(group, layout),
       ...(layout.causesOf?.(finding) ?? [])
         .slice(0, 1)
         .flatMap((cause) => beside('    ', printable(formatCause(cause)), layout)),
-      ...warningLines(finding, layout),
+      ...stakeLines(finding, layout),
       ...nextLines(finding, commands.lastIndexOf(command) === at ? command : null, layout),
     ];
   });
@@ -135,11 +138,12 @@ function behindOneCall(findings: readonly Finding[]): readonly Group[] {
       },
       kind,
       stage,
-      warning,
       id,
     } = finding;
     const key =
-      call === undefined ? id : [handler.span.start, call.span.start, call.span.end, kind, stage, warning?.text].join();
+      call === undefined
+        ? id
+        : [handler.span.start, call.span.start, call.span.end, kind, stage, describeStake(finding)].join();
     const known = groups.get(key);
     if (known === undefined) groups.set(key, [finding]);
     else known.push(finding);
@@ -160,8 +164,9 @@ function bodyLines([finding, ...others]: Group, layout: Layout): readonly string
   return [...body, ...beside('    ', style.dim(more), layout)];
 }
 
-function warningLines({ warning }: Finding, layout: Layout): readonly string[] {
-  return warning === undefined ? [] : beside('    ', printable(describeWarning(warning)), layout);
+function stakeLines(finding: Finding, layout: Layout): readonly string[] {
+  const text = describeStake(finding);
+  return text === undefined ? [] : beside('    ', printable(text), layout);
 }
 
 function lineNumber(place: Place | null, { lineWidth, urlOf }: Layout): string {
@@ -181,7 +186,7 @@ function headLines(
   const facts = [
     ...(protection === undefined ? [] : [protection]),
     printable(busLabel(publish)),
-    printable(publish.destination ?? 'destination unknown'),
+    printable(labelMessage(publish)),
     ...(confidence === 'high' ? [] : [`${confidence} confidence`]),
   ];
   const text = [label, ...facts].join(' · ');
@@ -192,6 +197,7 @@ function headLines(
 
 function rewriteCommand(finding: Finding, { handlers, hasCodemod }: Layout): string | null {
   const { id, handler, stage } = finding;
+  if (finding.ignored !== undefined) return null;
   if (!isForOutbox(finding) || stage === 'outbox-only' || hasCodemod?.(finding) !== true) return null;
   const next = stage === 'legacy' ? 'dual-publish' : 'outbox-only';
   return `rewrite ${shellWord(handlerSubject(handler, id, handlers))} --to ${next}`;
@@ -212,7 +218,7 @@ function nextLines(
 /** Lost: writes, crash, publish. Phantom: publish, crash, commit. */
 function toRows(finding: Finding, read: (file: string) => string | null): readonly Row[] {
   const { kind, publish, writes, witness } = finding;
-  const event = printable(describeMessage(publish.destination, publish.job));
+  const event = printable(describeMessage(queueOf(publish), jobOf(publish)));
   const shown = writes.slice(0, 3);
   const home = finding.handler.file;
   const toRow = (write: Write): Row =>
@@ -319,18 +325,28 @@ function callChain(effect: PlacedEffect): string {
   return ` (${printable(functions.length === 0 ? where : `${functions.join(' → ')}, ${where}`)})`;
 }
 
+const MOST_CAUSES = 5;
+
+function unresolvedLines({ unresolved }: ScanResult): readonly string[] {
+  if (unresolved.length === 0) return [];
+  const groups = groupByCause(unresolved);
+  const rest = groups.length - MOST_CAUSES;
+  return [
+    `${count(unresolved.length, 'call')} could be a publish or a write and can't be resolved: see 'unresolved' in --format json or markdown.`,
+    ...groups.slice(0, MOST_CAUSES).map(({ cause, size, examples }) => {
+      const places = examples.map(({ file, line }) => `${file}:${line}`).join(', ');
+      return `- ${size.toLocaleString('en-US')} because ${cause}: ${places}${size > examples.length ? ', …' : ''}`;
+    }),
+    ...(rest > 0 ? [`- and ${count(rest, 'more cause')}`] : []),
+  ];
+}
+
 function summary(result: ScanResult, { style, next, width = Infinity }: PrettyOptions): string {
   const figures = countFigures(result);
   const lines = [`${style.bold(figuresSentence(figures))} ${statsSentence(result)}`];
   const totals = totalsSentence(result);
   if (totals !== null) lines.push(totals);
-  if (result.unresolved.length > 0) {
-    lines.push(
-      style.yellow(
-        `${count(result.unresolved.length, 'call')} could be a publish or a write and can't be resolved: see 'unresolved' in --format json or markdown.`,
-      ),
-    );
-  }
+  lines.push(...unresolvedLines(result).map((line) => style.yellow(printable(line))));
   for (const remark of remarksOf(result)) lines.push(style.yellow(printable(remark)));
   for (const { file, message } of result.skipped.slice(0, 5))
     lines.push(style.yellow(`Skipped: ${printable(file)} (${printable(message)}).`));

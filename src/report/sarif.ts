@@ -53,7 +53,7 @@ function toRule(rule: RuleText): object {
 }
 
 function toResult(
-  { rule, level, place, subject, message, fingerprint, steps }: Annotation,
+  { rule, level, place, subject, message, fingerprint, steps, justification }: Annotation,
   order: readonly string[],
   folder: string,
 ): object {
@@ -66,10 +66,11 @@ function toResult(
   return {
     ruleId: rule,
     ...(order.includes(rule) ? { ruleIndex: order.indexOf(rule) } : {}),
-    level,
+    level: justification === undefined ? level : 'note',
     message: { text: message },
     locations,
     partialFingerprints: { 'outboxify/v1': fingerprint },
+    ...(justification === undefined ? {} : { suppressions: [{ kind: 'inSource', justification }] }),
     ...(steps.length === 0 ? {} : { codeFlows: [{ threadFlows: [{ locations: threadLocations }] }] }),
   };
 }

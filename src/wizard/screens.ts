@@ -1,5 +1,6 @@
 import { invocation } from '../core/invocation.js';
 import { gateFor } from '../plan/gates.js';
+import { describeLeftOut, listLeftOut } from '../plan/left-out.js';
 import { countMails } from '../plan/mails.js';
 import { describeRest, type StepId } from '../plan/next.js';
 import { stageLabel } from '../report/rules.js';
@@ -121,6 +122,7 @@ export function showNext({ print, style, flags }: Session, view: ProjectView): v
         ]
       : []),
     ...countMails(facts.mails),
+    ...describeLeftOut(listLeftOut(facts.handlers)),
   ];
   const resume = `Run '${commandLine({ args: [...flags, ...facts.subscriberArgs] })}' to resume.`;
   const limits = limitsOf(view);

@@ -104,6 +104,7 @@ test('what is out of reach is said, with the line, and no result is called clean
     file: 'src/near.ts',
     line: 1,
     text: "import '../../../libs/store/src'",
+    cause: 'an import leads to code that was not read',
     hint: expect.stringContaining('Scan a folder that holds both.'),
   });
 });

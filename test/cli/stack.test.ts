@@ -32,6 +32,7 @@ test('an ORM that is not supported is named, and no publish beside it is called 
     file: 'package.json',
     line: 1,
     text: 'Waterline',
+    cause: 'a data layer is not supported',
     hint: expect.stringContaining(said),
   });
   expect((await outboxify(['scan', '--format', 'html'], { cwd: root })).stdout).toContain('Waterline is not supported');

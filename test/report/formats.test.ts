@@ -81,6 +81,7 @@ describe('json', () => {
       file: 'src/generated.ts',
       line: 1,
       text: 'too-large',
+      cause: 'a file was skipped',
       hint: 'The file was skipped: 5.0 MB; files over 2 MB are skipped.',
     });
   });

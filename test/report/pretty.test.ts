@@ -37,6 +37,7 @@ test('shows the lines that matter, the crash between them and what to do', () =>
 
 1 handler can lose an event, 1 can announce one that never happened, 1 publish is safe. 1,204 files, 0.9 s.
 1 call could be a publish or a write and can't be resolved: see 'unresolved' in --format json or markdown.
+- 1 because a call may publish, and what it runs is not known: src/odd.ts:4
 Skipped: src/generated.ts (5.0 MB; files over 2 MB are skipped).
 Not read: 1 skipped file (src/generated.ts).`,
   );

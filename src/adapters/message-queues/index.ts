@@ -1,6 +1,7 @@
 import type { ExternalName, StackAdapter } from '../adapter.js';
 
 const [CLIENT, TASK] = ['celery-node:Client', 'celery-node:Task'] as const;
+const NOTIFY = "PostgreSQL's NOTIFY";
 const LISTEN = 'pg-listen:Subscriber';
 const PUBSUB: ExternalName = 'pg-pubsub:PGPubsub';
 
@@ -63,6 +64,7 @@ const messageQueues = {
       effect: 'publish',
       on: ['cote:Publisher'],
       call: ['publish'],
+      notKeptBy: 'a publisher of cote',
       bus: 'cote',
       transport: 'broker',
       destination: [0],
@@ -82,6 +84,7 @@ const messageQueues = {
       effect: 'publish',
       on: [LISTEN],
       call: ['notify'],
+      notKeptBy: NOTIFY,
       bus: 'postgres-notify',
       transport: 'broker',
       destination: [0],
@@ -91,6 +94,7 @@ const messageQueues = {
       effect: 'publish',
       on: [PUBSUB],
       call: ['publish'],
+      notKeptBy: NOTIFY,
       bus: 'postgres-notify',
       transport: 'broker',
       destination: [0],

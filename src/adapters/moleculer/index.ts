@@ -76,6 +76,7 @@ const moleculer = {
       bus: 'moleculer',
       transport: 'broker',
       isFleeting: true,
+      notKeptBy: 'a broadcast of Moleculer',
       destination: [0],
       message: 1,
     },

@@ -1,5 +1,7 @@
 import type { StackAdapter } from '../adapter.js';
 
+export const CORE_NATS = 'NATS without JetStream';
+
 /**
  * NATS and JetStream, of the packages `nats` and `@nats-io/*`, and node-nats-streaming. `request` waits for a reply.
  * @see https://github.com/nats-io/nats.js
@@ -64,7 +66,18 @@ const nats = {
   effects: [
     {
       effect: 'publish',
-      on: ['nats:NatsConnection', 'nats:JetStreamClient', 'node-nats-streaming:Stan'],
+      on: ['nats:NatsConnection'],
+      call: ['publish'],
+      bus: 'nats',
+      transport: 'broker',
+      notKeptBy: CORE_NATS,
+      destination: [0],
+      replyTo: 'reply',
+      message: 1,
+    },
+    {
+      effect: 'publish',
+      on: ['nats:JetStreamClient', 'node-nats-streaming:Stan'],
       call: ['publish'],
       bus: 'nats',
       transport: 'broker',

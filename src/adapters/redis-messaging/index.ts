@@ -26,6 +26,8 @@ export const redisLists = {
   noCache: /^(?!.*(?:cache|recent|latest|history|timeline|feeds?\b|logs?\b))/i,
 };
 
+export const REDIS_PUB_SUB = 'Redis pub/sub';
+
 /** Calls that are told a command of Redis by its name, or a list of such. */
 const SPELLED = ['call', 'sendCommand', 'send_command', 'addCommand', 'multi', 'pipeline', 'batch'];
 
@@ -100,6 +102,7 @@ const redisMessaging = {
       destination: [0],
       message: 1,
       isFleeting: true,
+      notKeptBy: REDIS_PUB_SUB,
     },
     {
       effect: 'publish',
@@ -146,6 +149,7 @@ const redisMessaging = {
       effect: 'publish',
       on: ['graphql-redis-subscriptions:RedisPubSub'],
       call: ['publish'],
+      notKeptBy: REDIS_PUB_SUB,
       bus: 'redis',
       transport: 'broker',
       destination: [0],
@@ -155,6 +159,7 @@ const redisMessaging = {
       effect: 'publish',
       on: ['node-redis-pubsub:NodeRedisPubsub'],
       call: ['emit', 'publish'],
+      notKeptBy: REDIS_PUB_SUB,
       bus: 'redis',
       transport: 'broker',
       destination: [0],

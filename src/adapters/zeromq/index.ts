@@ -10,7 +10,17 @@ const zeromq = {
   effects: [
     {
       effect: 'publish',
-      on: ['zeromq:Publisher', 'zeromq:XPublisher', 'zeromq:Push'],
+      on: ['zeromq:Publisher', 'zeromq:XPublisher'],
+      call: ['send'],
+      bus: 'zeromq',
+      transport: 'broker',
+      notKeptBy: 'a PUB socket of ZeroMQ',
+      destination: [],
+      message: 0,
+    },
+    {
+      effect: 'publish',
+      on: ['zeromq:Push'],
       call: ['send'],
       bus: 'zeromq',
       transport: 'broker',

@@ -78,6 +78,8 @@ export interface WriteEffect extends At {
   readonly takesOut?: boolean;
   /** It changes columns of which none says what has become of the row: `price`, and not `sent_at`. */
   readonly marksNothing?: boolean;
+  /** The columns for a state that its arguments set, each with its value if that is a fixed text. */
+  readonly states?: ReadonlyMap<string, string | null>;
   /** It only says when somebody was there, or used something, or that a task runs. */
   readonly isSighting?: boolean;
   /** It only counts, renews or tidies up, as a lookup may do by the way. */
@@ -134,6 +136,8 @@ export interface PublishEffect extends At {
   readonly isOfItself?: boolean;
   /** Only who is connected at that moment gets it. */
   readonly isFleeting?: boolean;
+  /** What carries it, if that keeps no message. */
+  readonly notKeptBy?: string;
   /** A job that runs again and again, which the code itself fixes. */
   readonly isSchedule?: boolean;
   /** The message that is being handled, sent again because that has failed. */

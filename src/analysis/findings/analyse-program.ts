@@ -45,6 +45,7 @@ import { subscribersOf } from './subscribers.js';
 import { listRest } from './unlisted.js';
 import { CUT_OFF, unresolvedOf } from './unresolved.js';
 import { unseenCallers } from './unseen-callers.js';
+import { weighFindings } from './weigh.js';
 
 /** What the functions of a project do, all files and those beside it included. Plain data. */
 export interface ProgramAnalysis extends Pick<
@@ -161,9 +162,10 @@ export function analyseProgram({
   );
   const lower = (finding: Finding): Finding =>
     isJavaScript ? lowerFinding(finding, groups.listWays(finding), { state, findings, subscribers, textOf }) : finding;
+  const weigh = weighFindings({ state, workspace, entries, subscribers, listEffects: groups.listEffects });
   return {
     findings: staged.findings.map((finding) =>
-      withOwnPartialCommits(withPassedClasses(state, lower(finding)), scopeCallsOf(state)),
+      withOwnPartialCommits(withPassedClasses(state, lower(weigh(finding))), scopeCallsOf(state)),
     ),
     safe: [...safe.map((each) => withOwnPartialCommits(each, scopeCallsOf(state))), ...staged.safe, ...rest.safe],
     subscribers,

@@ -73,6 +73,11 @@ export interface FindingGroups {
   findings(source: Source, isObserved: IsObserved): Finding[];
   /** Returns all the ways to publish that one of those findings stands for. */
   listWays(finding: Finding): readonly WaySpans[];
+  /** Returns its writes, and its publishes with those that the same call may make instead. */
+  listEffects(finding: Finding): {
+    readonly writes: readonly WriteEffect[];
+    readonly publishes: readonly PublishEffect[];
+  };
 }
 
 /** Starts with none. */
@@ -92,7 +97,12 @@ export function findingGroups(
   /** The publishers that only note their event in a log table, and whose callers are the handlers. */
   const loggers = new Set<string>();
   const groupsById = new Map<string, readonly Group[]>();
+  const rivalsById = new Map<string, readonly Group[]>();
   return {
+    listEffects: ({ id }) => ({
+      writes: (groupsById.get(id) ?? []).flatMap(({ known }) => [...known.keys()]),
+      publishes: (rivalsById.get(id) ?? []).flatMap(({ effects }) => [...effects]),
+    }),
     listWays: ({ id }) => (groupsById.get(id) ?? []).flatMap(({ ways }) => [...ways.values()]),
     add(entry, pairs) {
       const pairsOf = Map.groupBy(pairs, ({ publish }) => publish);
@@ -157,7 +167,7 @@ export function findingGroups(
         oneOfEach(open, wayOf, ({ effects }) => same([...effects], ({ destination }) => destination)),
       );
       const toCallKey = ({ publish: { stack, effect }, depth }: Group): string =>
-        `${spanKey((stack[depth] ?? effect).span)}#${effect.bus}`;
+        spanKey((stack[depth] ?? effect).span);
       const dropped = Map.groupBy(
         open.filter((group) => !kept.has(group)),
         toCallKey,
@@ -165,7 +175,9 @@ export function findingGroups(
       return [...kept]
         .map((group) => {
           const finding = toFinding(group, source, ordinals, scopeCalls);
-          const all = [group, ...(dropped.get(toCallKey(group)) ?? [])];
+          const rivals = [group, ...(dropped.get(toCallKey(group)) ?? [])];
+          const all = rivals.filter(({ publish }) => publish.effect.bus === finding.publish.bus);
+          rivalsById.set(finding.id, rivals);
           groupsById.set(finding.id, all);
           return withJobs(withSideEffect(finding, all), all);
         })

@@ -2,6 +2,7 @@ import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { findOtherLanguages, listNotRead } from '../../core/not-read.js';
 import type { Problem } from '../../core/problem.js';
+import type { Finding } from '../../core/finding.js';
 import { nameChange } from '../../check/history/branch.js';
 import { historyProblems, historyRules } from '../../check/history/check.js';
 import { lostIndexProblems } from '../../check/history/hand-made.js';
@@ -14,6 +15,7 @@ import { codeRules, newDualWrite } from '../../check/code-rules.js';
 import { deliveryProblems } from '../../plan/delivery-problems.js';
 import { eventFaultProblems, eventSetUpProblems } from '../../plan/event-problems.js';
 import type { ProjectFacts } from '../../plan/facts.js';
+import { idleCommentProblems } from '../../plan/idle-comments.js';
 import { joinProblems } from '../../plan/join-problems.js';
 import { killProblems } from '../../plan/kill-problems.js';
 import { filesNotRead, notReadProblems } from '../../plan/not-read.js';
@@ -56,6 +58,8 @@ export interface Part {
   readonly problems: readonly (Problem & Partial<KeyedProblem>)[];
   readonly checked: readonly string[];
   readonly notRead?: readonly string[];
+  /** The dual writes that a comment leaves. */
+  readonly ignored?: readonly Finding[];
   /** The hand-written outboxes that the code uses. */
   readonly outboxes?: readonly OutboxQuery[];
   readonly facts?: ProjectFacts;
@@ -101,7 +105,13 @@ export async function runCheck(options: CheckOptions): Promise<ExitCode> {
   if (checked.length === 0 && problems.length === 0 && !isPhpProject(context.workspace)) assertProject(context);
   context.out.print(
     renderProblems(
-      { problems, checked, notRead, ...(needsBaseline(context, options, problems) && { next: ACCEPT_TODAYS }) },
+      {
+        problems,
+        checked,
+        notRead,
+        ignored: code?.ignored,
+        ...(needsBaseline(context, options, problems) && { next: ACCEPT_TODAYS }),
+      },
       { format: options.format ?? 'pretty', style: context.out.style, cwd: context.cwd },
     ).replace(/\n$/, ''),
   );
@@ -138,6 +148,7 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
       problems: [
         ...compareWithBaseline(handlers, parseBaseline(baseline), filesNotRead(result)),
         ...newFaults([...faults, ...ofScopes, ...missing], parseAcceptedFaults(baseline)),
+        ...idleCommentProblems(result.idleComments ?? []),
         ...killProblems(facts),
         ...deliveryProblems(facts),
         ...(await findDestinationProblems(input)),
@@ -148,6 +159,7 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
       ],
       checked,
       notRead: listNotRead(result),
+      ignored: result.findings.filter(({ ignored }) => ignored !== undefined),
       facts,
       outboxes: findOutboxQueries(analysis, context.workspace),
     };

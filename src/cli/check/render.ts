@@ -1,12 +1,15 @@
 import { createHash } from 'node:crypto';
+import type { Finding } from '../../core/finding.js';
+import { describeIgnored } from '../../core/ignore-comment.js';
 import { invocation } from '../../core/invocation.js';
 import { notReadSentence } from '../../core/not-read.js';
 import type { Problem } from '../../core/problem.js';
+import { titleOf } from '../../core/subject.js';
 import { outboxRules } from '../../check/outboxes/rules.js';
-import { codeRules } from '../../check/code-rules.js';
+import { codeRules, newDualWrite } from '../../check/code-rules.js';
 import type { KeyedProblem } from '../../plan/ratchet.js';
 import { proofRules } from '../../prove/rules.js';
-import type { Annotation } from '../../report/annotation.js';
+import { annotateFinding, type Annotation } from '../../report/annotation.js';
 import type { Format } from '../../report/format.js';
 import { renderGithub } from '../../report/github.js';
 import { renderGitlab } from '../../report/gitlab.js';
@@ -24,6 +27,8 @@ export interface CheckResult {
   readonly checked: readonly string[];
   /** Code that the check says nothing about, such as `12 PHP files`. */
   readonly notRead?: readonly string[];
+  /** The dual writes that a comment leaves. They are listed, and are no problems. */
+  readonly ignored?: readonly Finding[] | undefined;
   /** The line of the text that says what to do next. */
   readonly next?: string;
   /** Further fields of the JSON. */
@@ -36,6 +41,11 @@ export function renderProblems(
   { format, style, cwd }: { readonly format: Format; readonly style: TextStyle; readonly cwd: string },
 ): string {
   const tool = { name: 'outboxify', version: version() };
+  const { ignored = [] } = result;
+  const annotations = [
+    ...result.problems.map(toAnnotation),
+    ...ignored.map((finding) => ({ ...annotateFinding(finding), rule: newDualWrite.id })),
+  ];
   switch (format) {
     case 'json':
       return JSON.stringify(
@@ -45,6 +55,7 @@ export function renderProblems(
           problems: result.problems.map(toJson),
           checked: result.checked,
           ...(result.notRead?.length ? { notRead: result.notRead } : {}),
+          ...(ignored.length > 0 && { ignored: ignored.map(toJsonIgnored) }),
           ...result.extra,
         },
         null,
@@ -53,14 +64,14 @@ export function renderProblems(
     case 'sarif':
       return renderSarif({
         tool,
-        annotations: result.problems.map(toAnnotation),
+        annotations,
         rules: rulesOf(result.checked),
         folder: findFolderInRepository(cwd),
       });
     case 'github':
-      return renderGithub(result.problems.map(toAnnotation), findFolderInRepository(cwd));
+      return renderGithub(annotations, findFolderInRepository(cwd));
     case 'gitlab':
-      return renderGitlab(result.problems.map(toAnnotation), findFolderInRepository(cwd));
+      return renderGitlab(annotations, findFolderInRepository(cwd));
     default:
       return toText(result, style);
   }
@@ -68,6 +79,10 @@ export function renderProblems(
 
 function toJson({ rule, severity, subject, object, file, line, message, fix }: Problem): Problem {
   return { rule, severity, subject, object, file, line, message, fix };
+}
+
+function toJsonIgnored({ id, handler, ignored }: Finding): object {
+  return { id, handler: titleOf(handler), ...ignored };
 }
 
 function toAnnotation(problem: CheckResult['problems'][number]): Annotation {
@@ -124,7 +139,7 @@ function mergeWarnings(problems: readonly Problem[]): readonly (Problem & { read
   });
 }
 
-function toText({ problems: all, checked, notRead = [], next }: CheckResult, style: TextStyle): string {
+function toText({ problems: all, checked, notRead = [], ignored = [], next }: CheckResult, style: TextStyle): string {
   const problems = mergeWarnings(all);
   const blocks = problems.map(({ rule, severity, file, line, object, message, others, fix }) => {
     const mark = severity === 'error' ? style.red('error') : style.yellow('warning');
@@ -142,8 +157,14 @@ function toText({ problems: all, checked, notRead = [], next }: CheckResult, sty
   const gaps = notReadSentence(notRead);
   const clean = gaps === null ? 'No problem' : 'No problem in what was read';
   const summary = `${problems.length === 0 ? clean : figures}; ${count(checked.length, 'rule')} checked.`;
+  const left = new Set(
+    ignored.flatMap((each) =>
+      each.ignored ? printable(`${titleOf(each.handler)}: ${describeIgnored(each.ignored)}`) : [],
+    ),
+  );
   return [
     ...blocks,
+    ...(left.size === 0 ? [] : [...left, '']),
     ...(next === undefined ? [] : [next]),
     gaps === null ? summary : `${summary} ${printable(gaps)}`,
   ].join('\n');

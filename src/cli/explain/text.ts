@@ -2,6 +2,8 @@ import { busLabel, type Entry, type Finding, type SafePublish, type Subscriber }
 import { shellWord } from '../../core/invocation.js';
 import { formatCause } from '../../core/causes.js';
 import { canLoseEvent, CRASH_LEAVES } from '../../core/protection.js';
+import { labelMessage } from '../../core/jobs.js';
+import { titleOf } from '../../core/subject.js';
 import type { Warning } from '../../core/warning.js';
 import { observedLines, proofSentence } from '../../plan/proof-text.js';
 import type { ProofState } from '../../plan/proofs.js';
@@ -38,9 +40,9 @@ export function findingText(
 ): string {
   const { kind, handler, publish, id, confidence, stage } = finding;
   const rule = findingRules[kind];
-  const color = finding.warning === undefined ? style.red : style.yellow;
+  const color = (finding.warning ?? finding.ignored) === undefined ? style.red : style.yellow;
   const head = [
-    `${style.bold(printable(handler.name))}  ${stage === 'legacy' ? color(kind) : style.green(stage)} · ${printable(busLabel(publish))} · ${printable(publish.destination ?? 'destination unknown')} · ${id}`,
+    `${style.bold(printable(titleOf(handler)))}  ${stage === 'legacy' ? color(kind) : style.green(stage)} · ${printable(busLabel(publish))} · ${printable(labelMessage(publish))} · ${id}`,
     style.dim(`${printable(handler.file)}:${handler.line}, ${entryTexts[handler.entry]}, ${confidence} confidence`),
     '',
     printable(findingSentence(finding)),

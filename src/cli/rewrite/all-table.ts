@@ -4,6 +4,7 @@ import { invocation } from '../../core/invocation.js';
 import type { Protection, Question, Reason, RiskList } from '../../core/outcome.js';
 import { CRASH_LEAVES } from '../../core/protection.js';
 import { nameForm, protectsNothingMore, type RewriteRecord } from '../../core/rewrite-record.js';
+import { describeLeftOut, type LeftOut } from '../../plan/left-out.js';
 import { oneLine } from '../git/description.js';
 import { wantsCommit } from '../git/flags.js';
 import type { ChangeOptions } from '../options.js';
@@ -16,7 +17,7 @@ import type { Delivered } from './stack.js';
 /** What `--all` did with one handler or subscriber. `ready` is what a preview says instead of `made`. */
 export interface Row {
   readonly name: string;
-  /** Only where `name` is an id or a line. */
+  /** Only where `name` is an id or a line, or not what the reports call it. */
   readonly label?: string;
   readonly status: 'made' | 'stacked' | 'in-flight' | 'ready' | 'asks' | 'refused';
   readonly branch?: string | undefined;
@@ -62,9 +63,10 @@ interface Results {
   readonly rows: readonly Row[];
   /** How many were not looked at, because of `--max` or an error. */
   readonly left: number;
+  readonly leftOut: readonly LeftOut[];
 }
 
-export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Results): void {
+export function printRows(out: Ui, options: ChangeOptions, { rows, left, leftOut }: Results): void {
   if (options.format === 'json') {
     const results = rows.map(({ record, ...row }) => {
       const causes = listCauses(record?.messages ?? []);
@@ -75,11 +77,12 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
         notes: row.notes?.map(toSentence),
       };
     });
-    out.print(JSON.stringify({ results, left }, null, 2));
+    out.print(JSON.stringify({ results, left, ...(leftOut.length > 0 && { leftOut }) }, null, 2));
     return;
   }
+  const leftOutLines = leftOut.length === 0 ? [] : ['', ...describeLeftOut(leftOut).map(oneLine)];
   if (rows.length === 0) {
-    out.print('There is nothing left to change.');
+    out.print(['There is nothing left to change.', ...leftOutLines].join('\n'));
     return;
   }
   const remarks = collectRemarks(rows);
@@ -103,7 +106,7 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
   if (rows.some(({ alone }) => alone !== undefined))
     legend.push('alone: its result without the other changes of this list, which edit code that it runs.');
   if (legend.length > 0) out.print(`\n${legend.join('\n')}`);
-  for (const line of [...causeLines(rows), ...remarkLines(remarks)]) out.print(line);
+  for (const line of [...causeLines(rows), ...remarkLines(remarks), ...leftOutLines]) out.print(line);
   for (const { name, notes = [] } of rows)
     for (const text of textsOf(notes, 'observed')) out.print(`\n${oneLine(name)}: ${text}`);
   if (rows.some(({ status }) => status === 'asks')) out.print(`\n${IF_NONE_FITS}`);

@@ -3,6 +3,7 @@ import { keepingAnalyses } from '../../analysis/recent.js';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { Analysis } from '../../analysis/analysis.js';
+import type { LeftOut } from '../../plan/left-out.js';
 import { takeStyleWarnings } from '../../workspace/style-warnings.js';
 import { recordSupportFiles } from '../../set-up/update/support-files.js';
 import { recordUndo } from '../../rewrite/engine/undo-records.js';
@@ -51,7 +52,9 @@ export function assertSelection(options: ChangeOptions, name: string | undefined
 export async function runAll(
   context: CommandContext,
   options: ChangeOptions & { readonly integrationEvent?: boolean },
-  findJobs: (service: string | null) => Promise<{ readonly analysis: Analysis; readonly jobs: readonly Job[] }>,
+  findJobs: (
+    service: string | null,
+  ) => Promise<{ readonly analysis: Analysis; readonly jobs: readonly Job[]; readonly leftOut?: readonly LeftOut[] }>,
 ): Promise<ExitCode> {
   const { cwd, workspace, config } = context;
   const service =
@@ -68,7 +71,7 @@ export async function runAll(
       const row = rows.get(job);
       return row === undefined || job.label === job.name ? (row ?? []) : { ...row, label: job.label };
     });
-    printRows(context.out, options, { rows: listed, left: jobs.length - rows.size });
+    printRows(context.out, options, { rows: listed, left: jobs.length - rows.size, leftOut: found.leftOut ?? [] });
   };
   for (const job of jobs) {
     const row = await findRowInFlight({ context, open }, job);

@@ -1,12 +1,15 @@
 import { UsageError } from '../../core/errors.js';
 import type { ExitCode } from '../../core/exit-code.js';
 import { isNotification, type Finding, type Subscriber } from '../../core/finding.js';
+import { describeIgnored } from '../../core/ignore-comment.js';
+import { note, type Note } from '../../core/note.js';
 import { passedOver, type ScanResult } from '../../core/report.js';
-import { isSameFunction, handlerSubject } from '../../core/subject.js';
+import { isSameFunction, handlerSubject, titleOf } from '../../core/subject.js';
 import { furtherEventsStage, outcomeStage } from '../../rewrite/engine/undo-records.js';
 import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
 import { repeatsAll } from '../../plan/gates.js';
 import { mailHandlersOf } from '../../plan/handlers.js';
+import { isLeft, listLeftOut } from '../../plan/left-out.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
@@ -99,19 +102,24 @@ async function rewriteAll(options: RewriteOptions): Promise<ExitCode> {
   const context = await openContext(options);
   const { to = 'dual-publish' } = options;
   const answers = parseAnswers(options.answer);
-  return runAll(context, options, async () => {
+  return runAll(context, options, async (service) => {
     const { analysis, facts } = await readProject(context);
     const from = to === 'dual-publish' ? 'legacy' : 'dual-publish';
     // A handler that only notifies has no stage. It is listed with the reason for its refusal.
     const notifying = mailHandlersOf(analysis.result, []).filter(
       ({ file, line }) => !facts.handlers.some((each) => each.file === file && each.line === line),
     );
-    const jobs = [...facts.handlers, ...notifying]
-      .filter(({ stage }) => stage === from)
+    const handlers = [...facts.handlers, ...notifying].filter(({ stage }) => stage === from);
+    const jobs = handlers
+      .filter((handler) => !isLeft(handler))
       .flatMap(({ findings }) => findings.find(({ stage }) => stage === from) ?? [])
       .filter((finding) => from !== 'legacy' || !isOneOff(finding))
       .map((finding) => handlerJob({ context, analysis }, finding, { options, to, answers }));
-    return { analysis, jobs };
+    return {
+      analysis,
+      jobs,
+      leftOut: listLeftOut(handlers.filter((each) => service === null || each.service === service)),
+    };
   });
 }
 
@@ -141,7 +149,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
   const job: Job = {
     name,
     nameAfter: subjectAfter(name, to, handler),
-    label: name === id ? handler.name : name,
+    label: name === id || handler.title !== undefined ? titleOf(handler) : name,
     service,
     about: {
       name: handler.name,
@@ -151,7 +159,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
       id: name === id ? id : null,
       ...(options.form === 'explicit' && isPhp(handler.file) && { form: 'explicit' }),
     },
-    subject: `outbox: ${findings.every(needsOnlyTransaction) ? 'one transaction in' : to} ${handler.name} (${[...new Set(findings.map(eventLabel))].join(', ')})`,
+    subject: `outbox: ${findings.every(needsOnlyTransaction) ? 'one transaction in' : to} ${titleOf(handler)} (${[...new Set(findings.map(eventLabel))].join(', ')})`,
     async prepare(onProgress, defersVerification) {
       // Without a codemod the gate does not matter: the rewrite is refused, with what to do by hand.
       const isGated = options.force === undefined && findings.every(hasCodemod);
@@ -176,7 +184,8 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
           wishes,
         );
       });
-      const prepared = checkMatch(match, options);
+      const matched = checkMatch(match, options);
+      const prepared = { ...matched, followUps: [...matched.followUps, ...listIgnoreNotes(findings)] };
       const isForced = options.force !== undefined;
       const checked = checkAgainstConnector(context, prepared, {
         service,
@@ -222,6 +231,12 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
   if (finding.stage !== to) return job;
   if (options.integrationEvent === true) return asIntegrationJob(workspace, 'rewrite', job);
   return further;
+}
+
+/** A handler is rewritten as a whole, also where a comment leaves one of its publishes. */
+function listIgnoreNotes(findings: readonly Finding[]): readonly Note[] {
+  const texts = new Set(findings.flatMap(({ ignored }) => (ignored === undefined ? [] : describeIgnored(ignored))));
+  return [...texts].map((text) => note('task', `The rewrite takes the whole handler, so remove this comment. ${text}`));
 }
 
 /** Returns a finding of the one handler that the argument names. */

@@ -46,9 +46,10 @@ interface Situation {
 }
 
 function fixOf(
-  { id }: Finding,
+  { id, ignored }: Finding,
   { handler, facts, verdict }: Situation,
 ): Pick<FindingCard, 'fix' | 'notes' | 'command'> {
+  if (ignored !== undefined) return { fix: 'left on purpose', notes: [], command: `${invocation} explain ${id}` };
   const { possible, reasons, questions = [] } = verdict;
   const refusals = reasons.filter(({ code }) => code !== 'gate-not-met' && code !== 'no-outbox');
   if (

@@ -60,9 +60,15 @@ function timed(result: ScanResult, started: number): ScanResult {
   return { ...result, stats: { ...result.stats, milliseconds: Math.round(performance.now() - started) } };
 }
 
-/** Handlers that already store their event are no reason to fail: the relay delivers what a crash would lose. Nor are events that stay in the process, nor guesses, nor messages that do not announce the write. */
+/** Handlers that already store their event are no reason to fail: the relay delivers what a crash would lose. Nor are events that stay in the process, nor guesses, nor other warnings, nor what a comment leaves. */
 export function exitCodeOf({ findings }: ScanResult): ExitCode {
-  return findings.some((finding) => finding.stage === 'legacy' && isForOutbox(finding) && finding.warning === undefined)
+  return findings.some(
+    (finding) =>
+      finding.stage === 'legacy' &&
+      isForOutbox(finding) &&
+      finding.warning === undefined &&
+      finding.ignored === undefined,
+  )
     ? exitCode.findings
     : exitCode.ok;
 }

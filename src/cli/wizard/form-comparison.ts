@@ -1,4 +1,5 @@
 /** Counts what the handlers of a service gain from hooks. */
+import { isOpen } from '../../plan/left-out.js';
 import type { Finding } from '../../core/finding.js';
 import { canLoseEvent } from '../../core/protection.js';
 import { joinsPool } from '../../outbox-code/node/join.js';
@@ -15,7 +16,7 @@ export function addsHooks(patch: string): boolean {
 
 /** Returns one finding of each handler that is not rewritten yet. */
 export function listOpenFindings({ handlers }: ServiceFacts): readonly Finding[] {
-  return handlers.filter(({ stage }) => stage === 'legacy').flatMap(({ findings }) => findings.slice(0, 1));
+  return handlers.filter(isOpen).flatMap(({ findings }) => findings.slice(0, 1));
 }
 
 export function compareForms(input: RewriteInput, service: ServiceFacts): FormComparison {

@@ -1,10 +1,12 @@
 import { toSentence } from '../../core/note.js';
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
+import { rankOf } from '../../core/stake.js';
 import { onePerFunction, subscriberSubject } from '../../core/subject.js';
 import { isHookless } from '../../outbox-code/node/join.js';
 import type { ProjectFacts } from '../../plan/facts.js';
 import { findProtection, OUTAGE_ONLY } from '../../plan/gaps.js';
 import type { HandlerState } from '../../plan/handlers.js';
+import { isLeft } from '../../plan/left-out.js';
 import {
   handlerTarget,
   nextSteps,
@@ -161,21 +163,26 @@ function markUnplanned(step: NextStep, { facts, unplanned }: LimitedProgress): N
   return { ...step, targets: [mark(first), ...rest.map(mark)] };
 }
 
-/** Puts first the handlers whose rewrite asks nothing, and last those with a gap and those that are not planned. */
+/** Of equal stakes, puts first the handlers whose rewrite asks nothing. Last come those with a gap and those that are not planned. */
 function orderRewrites(step: NextStep, facts: ProjectFacts, rewriteOf: Previews['rewriteOf']): NextStep {
   const ranked = step.targets.map((target) => {
-    if (target.remark === NOT_CHECKED) return { rank: 3, target };
+    if (target.remark === NOT_CHECKED) return { rank: [2], target };
     const handler = facts.handlers.find(({ subject }) => subject === target.name);
     if (handler !== undefined && findProtection(handler, rewriteOf) === 'gap')
-      return { rank: 2, target: { ...target, remark: `has a gap, so ${OUTAGE_ONLY}` } };
-    return { rank: Number(handler?.findings.some((each) => !rewriteOf(each).possible) === true), target };
+      return { rank: [1], target: { ...target, remark: `has a gap, so ${OUTAGE_ONLY}` } };
+    const findings = handler?.findings ?? [];
+    return { rank: [0, rankOf(findings), Number(findings.some((each) => !rewriteOf(each).possible))], target };
   });
-  const [first, ...rest] = ranked.toSorted((one, other) => one.rank - other.rank).map(({ target }) => target);
+  const [first, ...rest] = ranked
+    .toSorted((one, other) => one.rank.map((each, at) => each - (other.rank[at] ?? 0)).find(Boolean) ?? 0)
+    .map(({ target }) => target);
   return first === undefined ? step : { ...step, targets: [first, ...rest] };
 }
 
 function findRefused({ facts, canRewrite, canInbox }: Progress): readonly Rewrite[] {
-  const handlers = facts.handlers.filter((handler) => handler.stage !== 'outbox-only' && !canRewrite(handler));
+  const handlers = facts.handlers.filter(
+    (handler) => handler.stage !== 'outbox-only' && !isLeft(handler) && !canRewrite(handler),
+  );
   const subscribers = onePerFunction(
     facts.subscribers.filter((subscriber) => !bearsCopies(subscriber) && !canInbox(subscriber)),
   );

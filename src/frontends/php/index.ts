@@ -7,6 +7,7 @@ import { skipIfTooLarge } from '../../ir/readings.js';
 import { buildOf } from '../../workspace/package.js';
 import { readFacts } from './facts.js';
 import { TEST_FILE } from './heuristics.js';
+import { findMarkedComments } from './marked-comments.js';
 import { packTree } from './packed-tree.js';
 import { parsePhp } from './parse.js';
 import { lineOf } from './syntax.js';
@@ -31,6 +32,7 @@ export const phpFrontend = {
     ),
   read: readSource,
   version: () => (version ??= [buildOf('frontends'), buildOf('ir'), 'php'].join('\0')),
+  findMarkedComments: (_file, text, mark) => findMarkedComments(parsePhp(text), mark),
   // The inbox takes the work as a closure, so what depends on its answer is the call itself.
   findAnswerUse: (_text, span) => ({ ranges: [span], passes: null }),
 } satisfies Partial<Frontend>;

@@ -7,6 +7,7 @@ import { findAnswerUse } from './answer-ranges.js';
 import { builtBy } from './built.js';
 import { readFacts } from './facts.js';
 import { withoutFlow } from './flow.js';
+import { findMarkedComments } from './marked-comments.js';
 import { isScript, parseScript, syntaxErrorOf } from './parse.js';
 import { moduleLinks } from './resolve-modules.js';
 import { findSources, isTestSuite } from './sources.js';
@@ -22,6 +23,7 @@ export const typescriptFrontend: Frontend = {
   read: readSource,
   version: () => (version ??= [buildOf('frontends'), buildOf('ir'), ts.version].join('\0')),
   linkModules: moduleLinks,
+  findMarkedComments: (file, text, mark) => findMarkedComments(parseScript(file, text), mark),
   findAnswerUse: (text, span, signal) => findAnswerUse(parseScript(span.file, text), span, signal),
 };
 

@@ -1,6 +1,7 @@
 import type { ScanResult } from '../../core/report.js';
 import { placesOf } from '../outboxes.js';
 import { describeSafe } from '../rules.js';
+import { groupByCause } from '../unresolved.js';
 import { markup, table, type Markup } from './markup.js';
 
 /** The rest of the scan, in collapsed tables. */
@@ -37,8 +38,14 @@ export function listingsHtml({ safe, subscribers, outboxes = [], unresolved, ski
     ),
     listing(
       'Unresolved calls',
-      ['Location', 'Call', 'How to resolve it'],
-      unresolved.map(({ file, line, text, hint }) => [`${file}:${line}`, text, hint]),
+      ['Calls', 'Cause', 'For example', 'How to resolve the first'],
+      groupByCause(unresolved).map(({ cause, size, examples, hint }) => [
+        String(size),
+        cause,
+        examples.map(({ file, line, text }) => `${text} in ${file}:${line}`).join(', '),
+        hint,
+      ]),
+      unresolved.length,
     ),
     listing(
       'Skipped files',
@@ -49,7 +56,12 @@ export function listingsHtml({ safe, subscribers, outboxes = [], unresolved, ski
   return listings.length === 0 ? null : markup`<section id="other"><h2>Other results</h2>${listings}</section>`;
 }
 
-function listing(title: string, head: readonly string[], rows: readonly (readonly string[])[]): Markup | null {
+function listing(
+  title: string,
+  head: readonly string[],
+  rows: readonly (readonly string[])[],
+  size = rows.length,
+): Markup | null {
   if (rows.length === 0) return null;
-  return markup`<details><summary>${title} (${rows.length})</summary>${table(title, head, rows)}</details>\n`;
+  return markup`<details><summary>${title} (${size})</summary>${table(title, head, rows)}</details>\n`;
 }

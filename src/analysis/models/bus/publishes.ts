@@ -139,6 +139,7 @@ export function pushPublish(
     ...(hasReplyAddress && returnsReplyPromise(state, frame, call) ? { givesReply: true } : {}),
     ...(isUnsent ? { isUnsent } : {}),
     ...(matcher.isFleeting === true ? { isFleeting: true } : {}),
+    ...(matcher.notKeptBy === undefined ? {} : { notKeptBy: matcher.notKeptBy }),
     ...(isScheduled ? { isSchedule: true } : {}),
     ...(isRetry ? { isRetry } : {}),
     ...(isReceived ? { isReceived } : {}),

@@ -33,6 +33,7 @@ import { returnedQueryBuilder } from './queries.js';
 import { noteRead } from './reads.js';
 import { transactionOfValue } from './request-transactions.js';
 import { classifyWrite } from './row-changes.js';
+import { readStates } from './states.js';
 import { holdsEvent, isNewEvent, storedEvent } from './stored-events.js';
 
 const SELECT = /^\s*(?:select|with)\b/i;
@@ -130,6 +131,7 @@ export function pushWrite(
     ...(isInsert ? { isInsert } : {}),
     ...((sql === null ? FOUND_AND_DELETED.test(base.operation) : DELETE_RETURNING.test(sql)) ? { takesOut: true } : {}),
     ...classifyWrite(call, sql),
+    ...readStates(call.args, sql),
     ...(call.args.some((arg) => arg.kind === 'object' && arg.fields.has('upsert')) ? { mayInsert: true } : {}),
   };
   const event = storedEvent(state, frame, { write: detailed, receiver: carried, call, sql });
