@@ -8,6 +8,7 @@
  */
 import path from 'node:path';
 import type { API, FileInfo, Options } from 'jscodeshift';
+import { isLeftOut } from '../core/stake.js';
 import { shellWord } from '../core/invocation.js';
 import type { HandlerCodemod, SubscriberCodemod } from './engine/codemod.js';
 import type { Prepared } from './execute.js';
@@ -122,6 +123,7 @@ async function prepareNext(input: RewriteInput, selection: Selection): Promise<N
     const { name, file } = finding.handler;
     const findings = findingsOfHandler(input.analysis, finding);
     if (file !== selection.file || selection.refused.has(name) || findings === null) continue;
+    if (findings.every(isLeftOut)) continue;
     const to = finding.stage === 'legacy' ? 'dual-publish' : 'outbox-only';
     if (isAmbient && finding.writes.every(({ transaction }) => transaction?.style !== 'ambient')) continue;
     if (planRewrite(findings, to, context).codemod !== codemod) continue;

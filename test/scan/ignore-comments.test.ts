@@ -148,6 +148,7 @@ describe('the commands', () => {
     ...['pretty', 'json', 'sarif', 'github', 'gitlab'].map((format) => `check --format ${format}`),
     'rewrite --all',
     'explain pack',
+    'status',
   ])('%s passes and lists the reason', async (command) => {
     const { stdout, code } = await outboxify(command.split(' '), { cwd: left() });
     expect(stdout.replace(/\s+/g, ' ')).toContain(reason);

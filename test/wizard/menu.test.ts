@@ -38,6 +38,14 @@ test.each([
   expect(run.mock.calls).toEqual(calls);
 });
 
+test('the last screen lists a handler that is left on purpose', async () => {
+  const findings = [{ stage: 'legacy', ignored: { file: 'src/loans.ts', line: 3, reason: 'only a hint' } }];
+  const facts = { ...emptyView.facts, handlers: [{ stage: 'legacy', label: 'lend', findings }] };
+  const session = sessionAnswering();
+  await runSession({ ...session, flags: [], read: () => ({ ...emptyView, facts, steps: [] }) } as never);
+  expect(session.print.mock.lastCall?.[0]).toContain('lend: Left on purpose (src/loans.ts:3): only a hint');
+});
+
 test('all handlers can go into one pull request', async () => {
   const targets = ['lend', 'renew'].map((name) => ({ name, label: name, args: [name] }));
   const view = { ...emptyView, steps: [{ id: 'dual-publish', targets }] };

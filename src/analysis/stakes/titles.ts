@@ -1,5 +1,4 @@
 // Names a handler and its job as their maintainer would, where the names that ids are made of say little.
-import { posix } from 'node:path';
 import type { Finding, Publish, Subscriber } from '../../core/finding.js';
 import type { CallSite, Span } from '../../core/place.js';
 import type { Expression, FunctionFact } from '../../ir/facts.js';
@@ -42,7 +41,17 @@ function findTitle(finding: Finding, program: Program, subscribers: readonly Sub
   if (inner?.name != null && inner.name !== 'handler') return inner.name;
   if (queue != null) return `${queue} worker`;
   if (!isConstructor || (inner === undefined && name !== 'constructor')) return undefined;
-  return name === 'constructor' ? posix.parse(file).name : name.replace(/\.constructor$/, '');
+  return name === 'constructor' ? nameOfFile(file) : name.replace(/\.constructor$/, '');
+}
+
+/** `notes/create` of `src/endpoints/notes/create.ts`. */
+function nameOfFile(file: string): string {
+  return file
+    .replace(/\.\w+$/, '')
+    .split('/')
+    .slice(-2)
+    .join('/')
+    .replace(/^src\//, '');
 }
 
 /** Returns the function directly inside the handler that is nearest to the publish and also leads to a write. */

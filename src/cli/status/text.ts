@@ -16,6 +16,7 @@ import { isRepeated, listServiceCopies } from '../../plan/copies.js';
 import { checkRepeated } from '../../plan/repeat-gate.js';
 import { nextGates, uncountedNote } from '../../plan/gates.js';
 import type { HandlerState } from '../../plan/handlers.js';
+import { listLeftOut } from '../../plan/left-out.js';
 import { countMails, MAIL_ADVICE } from '../../plan/mails.js';
 import {
   describeContradiction,
@@ -274,7 +275,8 @@ function handlerLines(facts: ProjectFacts, style: TextStyle): readonly string[] 
         ? style.dim(`  protected by recovery${describeException(findActualProtection(handler, facts))}`)
         : '';
     const proof = findShownProof(facts, handler);
-    const usual = isAtRest(handler, facts) ? protection : waiting;
+    const [left] = listLeftOut([handler]);
+    const usual = left ? style.dim(`  ${printable(left.reason)}`) : isAtRest(handler, facts) ? protection : waiting;
     const gate = isDisproved(proof) ? style.red('  not protected, as a kill has shown') : usual;
     const below = proof === undefined ? '' : `\n${' '.repeat(18)}proof: ${proofSentence(proof, printable)}`;
     return `  ${pad(stageLabel(handler.stage), 13)} ${pad(printable(handler.label), width)}  ${printable(listMessages(handler))}${gate}${below}`;

@@ -37,7 +37,7 @@ export function listingsHtml({ safe, subscribers, outboxes = [], unresolved, ski
       ]),
     ),
     listing(
-      'Unresolved calls',
+      { title: 'Unresolved calls', size: unresolved.length },
       ['Calls', 'Cause', 'For example', 'How to resolve the first'],
       groupByCause(unresolved).map(({ cause, size, examples, hint }) => [
         String(size),
@@ -45,7 +45,6 @@ export function listingsHtml({ safe, subscribers, outboxes = [], unresolved, ski
         examples.map(({ file, line, text }) => `${text} in ${file}:${line}`).join(', '),
         hint,
       ]),
-      unresolved.length,
     ),
     listing(
       'Skipped files',
@@ -56,12 +55,13 @@ export function listingsHtml({ safe, subscribers, outboxes = [], unresolved, ski
   return listings.length === 0 ? null : markup`<section id="other"><h2>Other results</h2>${listings}</section>`;
 }
 
+/** `size` is what the heading counts, if that is not the rows. */
 function listing(
-  title: string,
+  heading: string | { readonly title: string; readonly size: number },
   head: readonly string[],
   rows: readonly (readonly string[])[],
-  size = rows.length,
 ): Markup | null {
   if (rows.length === 0) return null;
+  const { title, size } = typeof heading === 'string' ? { title: heading, size: rows.length } : heading;
   return markup`<details><summary>${title} (${size})</summary>${table(title, head, rows)}</details>\n`;
 }

@@ -94,7 +94,7 @@ const redis = new Redis({ lazyConnect: true });
 
 exports.place = async function place(id) {
   await pool.query('INSERT INTO orders (id) VALUES ($1)', [id]);
-  await redis.publish('order.placed', JSON.stringify({ id }));
+  await redis.xadd('order.placed', '*', 'body', JSON.stringify({ id }));
 };
 `,
   'test/run.js': `require('ioredis').prototype.sendCommand = async () => 1;
