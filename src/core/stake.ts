@@ -4,7 +4,7 @@ import { describeIgnored } from './ignore-comment.js';
 import type { Place } from './place.js';
 import { describeWarning } from './warning.js';
 
-/** A fact that makes a loss costlier, or cheaper, than most. Its place is that of the subscriber's write, or of the sweep. */
+/** A fact that makes a loss costlier, or cheaper, than most. Its place is that of the subscriber, or of the sweep. */
 export interface Stake extends Place {
   /** `stuck`: the write sets a state that the message's subscriber changes. `repeated`: a scheduled task sends the same job. */
   readonly kind: 'stuck' | 'repeated';

@@ -137,6 +137,12 @@ new Worker('kiln', async ({ data: { id } }) => { ${set('FIRED')} });`;
     expect(stakeOf(code)).toBe('stuck');
   });
 
+  test('a sweep repeats nothing for a row that the write has finished', () => {
+    expect(
+      stakeOf(`${load.replace('waiting', 'done')}\n${worker()}\n${sweep()}\nsetInterval(sweep, 9);`),
+    ).toBeUndefined();
+  });
+
   test('orders the reports, the checklist and the list of `--all`', async () => {
     const cwd = temporaryProject(
       files(`import type { Redis } from 'ioredis';

@@ -1,6 +1,6 @@
 import { isForOutbox, type Finding, type Subscriber } from '../../core/finding.js';
 import { lowerIfNotKept, type Project } from '../stakes/not-kept.js';
-import { listOpenStates, stuckWorkIn, type Worker } from '../stakes/stuck.js';
+import { listSetStates, stuckWorkIn, type Worker } from '../stakes/stuck.js';
 import { sweepsIn } from '../stakes/sweeps.js';
 import { withTitles } from '../stakes/titles.js';
 import type { EntryWalk, FindingGroups } from './findings.js';
@@ -21,6 +21,7 @@ export function weighFindings(input: Input): (finding: Finding) => Finding {
       .map((each) => ({
         ...each,
         file: each.value.file,
+        line: each.fact.line,
         run: () => runListener(state, each)?.nodes ?? [],
       }));
   const [findStuck, findSweep] = [stuckWorkIn(state, listWorkers), sweepsIn(input, entries, subscribers)];
@@ -28,7 +29,7 @@ export function weighFindings(input: Input): (finding: Finding) => Finding {
     const { writes, publishes } = listEffects(found);
     const finding = lowerIfNotKept(withTitles(found, state.program, subscribers), publishes, input);
     if (finding.warning !== undefined || !isForOutbox(finding)) return finding;
-    const states = listOpenStates(state, finding, writes);
+    const states = listSetStates(state, finding, writes);
     const stake = findSweep(finding, states) ?? findStuck(finding.publish, states);
     return stake === undefined ? finding : { ...finding, stake };
   };

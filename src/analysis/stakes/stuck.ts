@@ -9,7 +9,7 @@ import type { InterpreterState } from '../interpreter/state.js';
 import { listStates, type State } from './states.js';
 
 /** A state that a finding's handler gives the rows of a table. */
-export interface OpenState extends State {
+export interface SetState extends State {
   readonly write: WriteEffect;
 }
 
@@ -17,6 +17,7 @@ export interface OpenState extends State {
 export interface Worker extends JobNames {
   readonly name: string;
   readonly file: string;
+  readonly line: number;
   readonly bus: string;
   readonly destination: string | null;
   readonly run: () => readonly Node[];
@@ -25,11 +26,11 @@ export interface Worker extends JobNames {
 /** A write further below the handler, or below the subscriber, belongs to another step than its message. */
 const MOST_CALLS = 3;
 
-export function listOpenStates(
+export function listSetStates(
   { program }: InterpreterState,
   { writes }: Finding,
   effects: readonly WriteEffect[],
-): readonly OpenState[] {
+): readonly SetState[] {
   return writes
     .filter(({ target, path }) => target !== null && path.length <= MOST_CALLS)
     .flatMap(({ span, target, path }) =>
@@ -43,33 +44,34 @@ export function listOpenStates(
           ).map((state) => ({ ...state, write })),
         ),
     )
-    .filter(({ values }) => values.some((value) => !FINAL_STATE.test(value)));
+    .filter(({ values }) => values.length > 0);
 }
 
-/** Returns a function that finds the subscriber's write that ends one of the states. */
+/** Returns a function that finds the subscriber that ends one of the states. */
 export function stuckWorkIn(
   { program }: InterpreterState,
   listWorkers: () => readonly Worker[],
-): (publish: Publish, states: readonly OpenState[]) => Stake | undefined {
+): (publish: Publish, states: readonly SetState[]) => Stake | undefined {
   let workers: readonly Worker[] | undefined;
   const writesOf = new Map<Worker, readonly WriteEffect[]>();
-  return (publish, states) => {
+  return (publish, all) => {
+    const states = all.filter(({ values }) => values.some((value) => !FINAL_STATE.test(value)));
     if (states.length === 0) return undefined;
     for (const worker of findWorkers(publish, (workers ??= listWorkers()))) {
       const writes = writesOf.getOrInsertComputed(worker, () => listWrites(worker.run()));
       for (const { write, column, values } of states) {
         const changes = (other: State): boolean => other.column === column && other.values.join() !== values.join();
-        const end = writes.find(
+        const isEnded = writes.some(
           (each) => each.target === write.target && !isInsert(each) && listStates(program, each).some(changes),
         );
-        if (end === undefined) continue;
-        const { file } = end.span;
+        if (!isEnded) continue;
+        const { file, line } = worker;
         const set = `${write.target ?? ''}.${column} at ${values.join(' or ')}`;
         return {
           kind: 'stuck',
           file,
-          line: end.line,
-          text: `A loss can leave ${set}: its subscriber moves that on (${file}:${end.line}).`,
+          line,
+          text: `A loss can leave ${set}: its subscriber moves that on (${file}:${line}).`,
         };
       }
     }

@@ -5,10 +5,11 @@ import type { Stake } from '../../core/stake.js';
 import { ownExpressions, allSteps } from '../../ir/visit.js';
 import type { PublishEffect } from '../domain/effects.js';
 import { lineAt } from '../interpreter/state.js';
+import { spanKey } from '../symbols/keys.js';
 import { encloses, listFunctionsAround } from '../warnings/site.js';
 import type { Project } from './not-kept.js';
 import { listScheduled, type Run } from './schedules.js';
-import { toPlainName, type OpenState } from './stuck.js';
+import { toPlainName, type SetState } from './stuck.js';
 
 /** One way from a scheduled task to a publish. */
 interface Sweep {
@@ -26,22 +27,24 @@ export function sweepsIn(
   project: Project,
   entries: readonly Run[],
   subscribers: readonly Subscriber[],
-): (finding: Finding, states: readonly OpenState[]) => Stake | undefined {
+): (finding: Finding, states: readonly SetState[]) => Stake | undefined {
   let sweeps: readonly Sweep[] | undefined;
   const listQueries = queriesIn(project);
   return ({ handler, publish, writes }, states) => {
     sweeps ??= listSweeps(listScheduled(project.state, entries, subscribers), entries);
     const own = (publish.path[0] ?? publish).span;
+    // The message is about the row whose state is set, or else about the last that is written.
+    const tables = [...states.map(({ write }) => write), ...writes.slice(-1)].flatMap(({ target }) => target ?? []);
     for (const { task, effect, calls } of sweeps) {
       if (!isSameJob(effect, publish) || isWithin(handler.span, task)) continue;
       // A task that runs the handler's write again is no sweep.
       if (calls.some((call) => isSameSpan(call, own)) && isWithin(own, handler.span)) continue;
-      const table = writes.find(({ target }) => {
+      const table = tables.find((target) => {
         const wanted = states.filter(({ write }) => write.target === target).flatMap(({ values }) => values);
-        const words = target === null ? [] : [target.replace(/(?:Model|Entity)$/, ''), ...wanted].map(toPlainName);
-        return words.length > 0 && listQueries(task).some((query) => words.every((word) => query.includes(word)));
-      })?.target;
-      if (table == null) continue;
+        const words = [target.replace(/(?:Model|Entity)$/, ''), ...wanted].map(toPlainName);
+        return listQueries(task).some((query) => words.every((word) => query.includes(word)));
+      });
+      if (table === undefined) continue;
       const { file } = task;
       const line = lineAt(project.state, file, task.start);
       return {
@@ -82,16 +85,18 @@ function queriesIn({ state, workspace }: Project): (span: Span) => readonly stri
     const { start, end } = parts.find((each) => encloses(each, span)) ?? span;
     return toPlainName(workspace.read(span.file)?.slice(start, end) ?? '');
   };
-  const list = (span: Span, depth: number): readonly string[] => {
-    byFile ??= Map.groupBy(state.calls.values(), (call) => call.span.file);
-    return (byFile.get(span.file) ?? [])
-      .filter((call) => isWithin(call.span, span))
-      .flatMap(({ callee, effects, receiver, span: at }) => {
-        const isQuery = effects.read || (receiver !== null && !effects.write);
-        const below = callee.kind === 'project' && depth < MOST_CALLS ? callee.functions : [];
-        return [...(isQuery ? [toStatement(at)] : []), ...below.flatMap((each) => list(each.span, depth + 1))];
-      });
-  };
-  const known = new Map<Span, readonly string[]>();
-  return (span) => known.getOrInsertComputed(span, () => list(span, 0));
+  const known = new Map<string, readonly string[]>();
+  const list = (span: Span, depth = 0): readonly string[] =>
+    known.getOrInsertComputed(`${spanKey(span)}#${depth}`, () => {
+      byFile ??= Map.groupBy(state.calls.values(), (call) => call.span.file);
+      const queries = (byFile.get(span.file) ?? [])
+        .filter((call) => isWithin(call.span, span))
+        .flatMap(({ callee, effects, receiver, span: at }) => {
+          const isQuery = effects.read || (receiver !== null && !effects.write);
+          const below = callee.kind === 'project' && depth < MOST_CALLS ? callee.functions : [];
+          return [...(isQuery ? [toStatement(at)] : []), ...below.flatMap((each) => list(each.span, depth + 1))];
+        });
+      return [...new Set(queries)];
+    });
+  return list;
 }
