@@ -1,13 +1,13 @@
 import type { Span } from '../../core/place.js';
 import type { Warning } from '../../core/warning.js';
 import type { Pair } from '../domain/occurrences.js';
-import type { FindSideEffect, SideEffect } from '../warnings/side-effects.js';
+import type { FindSideEffect } from '../warnings/side-effects.js';
 import { meetingDepth } from './depths.js';
 
 export interface Announced {
   readonly pairs: readonly Pair[];
   /** Set if the message announces none of the writes: why not the first. */
-  readonly sideEffect?: SideEffect;
+  readonly sideEffect?: Warning;
 }
 
 /** Returns the pairs of one publish whose write it announces. If there is none, all are kept, with the evidence. */
@@ -18,7 +18,7 @@ export function withoutSideEffects(
 ): Announced {
   const met = all.map((pair) => {
     const depth = meetingDepth(pair);
-    return { pair, depth, sideEffect: findSideEffect(pair, depth, handlerOf(depth)) };
+    return { pair, depth, sideEffect: findSideEffect({ pair, depth, handler: handlerOf(depth) }) };
   });
   const depths = new Set(met.filter(({ sideEffect }) => sideEffect === null).map(({ depth }) => depth));
   if (depths.size === 0) {
@@ -29,12 +29,4 @@ export function withoutSideEffects(
   const isKept = ({ pair, depth, sideEffect }: (typeof met)[number]): boolean =>
     sideEffect === null || (!depths.has(depth) && (pair.isStored === true || pair.storedBy !== undefined));
   return { pairs: met.filter(isKept).map(({ pair }) => pair) };
-}
-
-export function toWarning({ kind, call: { callee, span, line } }: SideEffect): Warning {
-  const text =
-    kind === 'write'
-      ? `The write is a side effect: '${callee.name}' is called for its answer, and can give that without writing.`
-      : `The message is a side effect: '${callee.name}' is called for its answer, and can give that without publishing.`;
-  return { reason: 'side-effect', text, file: span.file, line };
 }

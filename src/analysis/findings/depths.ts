@@ -3,7 +3,7 @@ import type { CallNode } from '../domain/effects.js';
 import type { Pair } from '../domain/occurrences.js';
 import { BACKFILLING_LOOKUP } from '../heuristics/bookkeeping.js';
 import { commonStackDepth } from '../paths/stack-depth.js';
-import { mayGoWithout, mayReturnBefore } from './one-of-several.js';
+import { isOneOfTasks, mayGoWithout, mayReturnBefore } from './one-of-several.js';
 import { isIncidental, isOfUnitOfWork } from './units-of-work.js';
 
 /** Where the handlers of a publish are: the innermost that also writes; where that loses nothing, or doesn't always write, the innermost of those that do, too. */
@@ -50,8 +50,15 @@ export function isCallersWrite(pair: Pair, innermost: number): boolean {
     !isOfUnitOfWork(pair) &&
     pair.write.stack.length - depth <= OWN_WRITE &&
     pair.publish.stack.length - (innermost - 1) <= NEAR_PUBLISH &&
-    !isPerhapsWritten(pair, depth)
+    !isPerhapsWritten(pair, depth) &&
+    !isDispatched(pair, depth, innermost)
   );
+}
+
+/** Whether a function between the caller and the helper picks the helper among other tasks: the caller writes the same for each of them. */
+function isDispatched({ publish: { stack } }: Pair, depth: number, innermost: number): boolean {
+  const way = stack.slice(depth, innermost);
+  return way.slice(1).some(({ span }, at) => isOneOfTasks((way[at] as CallNode).body, span));
 }
 
 /** The innermost function that writes, and, unless that write is its own, the innermost whose write is. */

@@ -14,6 +14,7 @@ import type { DisabledHeuristics } from '../../core/heuristic.js';
 import { mergeJobs, UNNAMED_JOB } from '../../core/jobs.js';
 import { isWithin, type CallSite, type Span } from '../../core/place.js';
 import { withSeparateWrites } from '../../core/protection.js';
+import type { Warning } from '../../core/warning.js';
 import type { CallNode, PublishEffect, WriteEffect } from '../domain/effects.js';
 import type { Occurrence, Pair } from '../domain/occurrences.js';
 import type { ScopeCalls } from '../models/libraries/scope-calls.js';
@@ -22,8 +23,8 @@ import { isOnlyDeclared } from '../interpreter/transaction-handles.js';
 import type { Walk } from '../paths/walk-result.js';
 import { spanKey } from '../symbols/keys.js';
 import type { WaySpans } from '../warnings/lower.js';
-import type { FindSideEffect, SideEffect } from '../warnings/side-effects.js';
-import { toWarning, withoutSideEffects } from './announced.js';
+import type { FindSideEffect } from '../warnings/side-effects.js';
+import { withoutSideEffects } from './announced.js';
 import type { IsAboutWrite } from './caller-writes.js';
 import { atDepths, depthsOf, isCallersWrite, meetingDepth } from './depths.js';
 import { whereWritten } from './kept-callbacks.js';
@@ -62,7 +63,7 @@ interface Group {
   isShortcut: boolean;
   logWrites?: readonly Span[];
   /** Set if in no run the message announces a write. */
-  sideEffect?: SideEffect;
+  sideEffect?: Warning;
 }
 
 /** What all entries are found to do wrong, as far as they were added. */
@@ -191,7 +192,7 @@ function withSideEffect(finding: Finding, groups: readonly Group[]): Finding {
   const sideEffect = groups.every((group) => group.sideEffect !== undefined) ? groups[0]?.sideEffect : undefined;
   return sideEffect === undefined || finding.severity !== 'error'
     ? finding
-    : { ...finding, severity: 'warning', warning: toWarning(sideEffect) };
+    : { ...finding, severity: 'warning', warning: sideEffect };
 }
 
 /** Adds the job names of all the ways to publish that a finding stands for. */

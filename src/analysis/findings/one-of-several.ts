@@ -1,5 +1,5 @@
 import { isSameSpan, type Span } from '../../core/place.js';
-import { childrenOf, type CallNode, type Node, type PublishEffect } from '../domain/effects.js';
+import { childrenOf, hasKind, kindsIn, type CallNode, type Node, type PublishEffect } from '../domain/effects.js';
 import { spanKey } from '../symbols/keys.js';
 
 /** A way from a handler to a publish: the calls, outermost first. */
@@ -151,6 +151,18 @@ export function mayGoWithout(nodes: readonly Node[], place: Span, other: Span): 
   if (part.some((each) => holds(each, place))) return mayGoWithout(part, place, other);
   return node.kind === 'choice' || mayGoWithout(part, place, other);
 }
+
+/** Whether a place is in one of several branches that each write or publish, as in a `switch` over the kinds of a task. */
+export function isOneOfTasks(nodes: readonly Node[], place: Span): boolean {
+  const node = nodes.find((each) => holds(each, place));
+  if (node === undefined) return false;
+  const isTask = (arm: readonly Node[]): boolean => hasKind(kindsIn(arm), 'write') || hasKind(kindsIn(arm), 'publish');
+  if (node.kind === 'choice' && node.arms.filter(isTask).length > MOST_WAYS) return true;
+  return partsOf(node).some((part) => isOneOfTasks(part, place));
+}
+
+/** Two branches may be two ways to do one thing. */
+const MOST_WAYS = 2;
 
 const returning = new WeakMap<readonly Node[], Map<string, boolean>>();
 

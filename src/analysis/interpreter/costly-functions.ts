@@ -1,5 +1,6 @@
 // Bounds the calling contexts of costly functions, such as a parser or a builder of queries. Each text or object that such a function
 // is given would be a context of its own, and use up the steps that the service's handlers need.
+import type { Catalog } from '../../adapters/catalog.js';
 import type { FunctionFact } from '../../ir/facts.js';
 import { hasKind, kindsOfCall } from '../domain/effects.js';
 import { UNKNOWN, type Value } from '../domain/values.js';
@@ -15,7 +16,8 @@ export interface Cost {
 }
 
 /** A function is costly after this many runs of at least this many steps on average. */
-const [FEWEST_RUNS, FEWEST_STEPS] = [8, 40];
+const [FEWEST_RUNS, FEWEST_STEPS] = [8, 30];
+const FEWEST_STEPS_WITH_EFFECTS = 400;
 
 export function costOf({ costs }: InterpreterState, fact: FunctionFact): Cost {
   return costs.getOrInsertComputed(fact, () => ({ runs: 0, steps: 0, hasEffects: false, isRecursive: false }));
@@ -29,30 +31,33 @@ export function addRun(cost: Cost, { nodes }: Summary, steps: number): void {
 }
 
 /** Returns the arguments with which a function is run: those of a costly one without their plain data, so that its calls share a summary. */
-export function widenArguments(cost: Cost, args: readonly Value[]): readonly Value[] {
-  const isCostly = cost.runs >= FEWEST_RUNS && cost.steps >= cost.runs * FEWEST_STEPS;
-  return isCostly && (cost.isRecursive || !cost.hasEffects)
-    ? args.map((arg) => (arg.kind !== 'undefined' && isPlainData(arg, 0) ? UNKNOWN : arg))
-    : args;
+export function widenArguments({ catalog }: InterpreterState, cost: Cost, args: readonly Value[]): readonly Value[] {
+  const steps = cost.hasEffects && !cost.isRecursive ? FEWEST_STEPS_WITH_EFFECTS : FEWEST_STEPS;
+  if (cost.runs < FEWEST_RUNS || cost.steps < cost.runs * steps) return args;
+  return args.map((arg) => (arg.kind !== 'undefined' && isPlainData(catalog, arg, 0) ? UNKNOWN : arg));
 }
 
 /** Objects may contain themselves. What lies deeper counts as data. */
 const DEEPEST = 3;
 
-function isPlainData(value: Value, depth: number): boolean {
+function isPlainData(catalog: Catalog, value: Value, depth: number): boolean {
   const areData = (parts: readonly Value[]): boolean =>
-    depth >= DEEPEST || parts.every((part) => isPlainData(part, depth + 1));
+    depth >= DEEPEST || parts.every((part) => isPlainData(catalog, part, depth + 1));
   switch (value.kind) {
     case 'string':
     case 'template':
     case 'boolean':
+    case 'written':
       return true;
     case 'undefined':
       return value.otherwise === undefined;
     case 'unknown':
-      return (value.foreign ?? '') === '' && value.runs === undefined;
+      return value.runs === undefined;
+    case 'external':
+      // Its type is of a package without an adapter. The parameter's declared type tells as much.
+      return catalog.isForeign(value.module) && value.transaction.kind === 'none';
     case 'union':
-      return value.of.every((each) => isPlainData(each, depth));
+      return value.of.every((each) => isPlainData(catalog, each, depth));
     case 'array':
       return areData(value.items);
     case 'object':

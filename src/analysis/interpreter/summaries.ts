@@ -44,7 +44,7 @@ export function summarizeFunction(state: InterpreterState, asked: Run): Summary 
   const { value } = asked;
   const fact = state.program.functionFact(value.file, value.id);
   const cost = costOf(state, fact);
-  const args = asked.isEntry === true ? asked.args : widenArguments(cost, asked.args);
+  const args = asked.isEntry === true ? asked.args : widenArguments(state, cost, asked.args);
   const run = args === asked.args ? asked : { ...asked, args };
   markCalled(value);
   const selfKey = value.self.kind === 'object' ? value.self.id : valueKey(value.self);

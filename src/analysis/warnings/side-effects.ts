@@ -1,88 +1,110 @@
-// A message does not announce a write if either is a side effect of a call that is made for its answer, and no data joins the two.
+// A message does not announce a write if either is made by the way, in a call that has another purpose, and no data joins the two.
 import { oncePerObject } from '../../core/memo.js';
-import type { Span } from '../../core/place.js';
-import type { CallFact, Range } from '../../ir/facts.js';
+import { isWithin, type Span } from '../../core/place.js';
+import type { Warning } from '../../core/warning.js';
+import type { CallFact } from '../../ir/facts.js';
 import { allSteps, boundNames } from '../../ir/visit.js';
-import type { CallNode, PublishEffect, WriteEffect } from '../domain/effects.js';
-import type { Occurrence, Pair } from '../domain/occurrences.js';
+import type { CallNode } from '../domain/effects.js';
+import { BACKFILLING_LOOKUP, LOOKUP_FUNCTION, MUTATING_LOOKUP } from '../heuristics/bookkeeping.js';
 import type { InterpreterState } from '../interpreter/state.js';
-import { answersWithout, type EffectKind } from '../paths/answers.js';
-import { spanKey } from '../symbols/keys.js';
+import { answersWithout } from '../paths/answers.js';
 import type { Program } from '../symbols/program.js';
-import { findOriginsAlong, shareVariable, type Origins } from './origins.js';
+import { handlerDataIn, type HandlerData, type Meeting } from './handler-data.js';
 import { listOutsideEffects } from './outside-calls.js';
-import { encloses, findCall, listFunctionsAround, type Located } from './site.js';
+import { encloses, listFunctionsAround } from './site.js';
 
-/** The evidence: a call that can answer without the write or the publish below it. */
-export interface SideEffect {
-  readonly kind: EffectKind;
-  readonly call: CallNode;
+/** Returns the evidence that the message of a pair does not announce its write, or null. */
+export type FindSideEffect = (meeting: Meeting) => Warning | null;
+
+interface Tools extends HandlerData {
+  /** Whether a call reaches a client of another service. */
+  readonly leavesProcess: (call: CallNode) => boolean;
+  /** Whether the caller returns the call's answer as its own. */
+  readonly isPassedOn: (call: CallNode) => boolean;
+  readonly trustsNames: boolean;
 }
-
-/** Returns the evidence that the message of a pair does not announce its write, in the function that lies so deep. */
-export type FindSideEffect = (pair: Pair, depth: number, handler: Span) => SideEffect | null;
-
-type Side = Occurrence<WriteEffect> | Occurrence<PublishEffect>;
-
-/** A publish that lies nearer to the handler than this many calls is what the call is for, whatever it answers. */
-const NEAREST_PUBLISH = 3;
 
 /** An answer that is used up this many calls below the handler is no part of the handler's work, whatever ids it shares with that. */
 const FAR_BELOW = 2;
 
-const placeKey = oncePerObject(({ span }: { readonly span: Span }) => spanKey(span));
+/** A publish that lies nearer to the handler than this many calls is what the call is for, whatever it answers. */
+const NEAREST_PUBLISH = 3;
 
 export function sideEffectsIn(state: InterpreterState): FindSideEffect {
-  const calls = new Map<string, Located<CallFact> | null>();
-  const callAt = (node: { readonly span: Span }): Located<CallFact> | null =>
-    calls.getOrInsertComputed(placeKey(node), () => findCall(state.program, node.span));
-  const leavesProcess = oncePerObject((call: CallFact) => listOutsideEffects(state, call).length > 0);
-  const isPassedOn = oncePerObject((call: CallNode) => isReturnedAsItIs(state.program, call));
-  const traced = new Map<string, Origins | null>();
-  /** What the handler gives to a write or a publish. Null if a call on the way is not in the code, as that of a hook. */
-  const originsOf = ({ stack, effect }: Side, depth: number, handler: Span): Origins | null =>
-    traced.getOrInsertComputed([...stack.slice(depth), effect].map(placeKey).join(), () => {
-      const last = callAt(effect);
-      const way = stack.slice(depth).map((node) => withCallee(callAt(node), node));
-      if (last === null || !way.every((call) => call !== null)) return null;
-      const { variables, expressions } = findOriginsAlong(state.program, [...way, last], { args: [last] });
-      const isOwn = (file: string, range: Range): boolean => file === handler.file && encloses(handler, range);
-      return {
-        variables: variables.filter(({ of }) => of !== undefined && isOwn(of.file, of)),
-        expressions: expressions.filter(({ file, fact }) => fact.kind === 'call' && isOwn(file, fact)),
-      };
-    });
-  const isJoined = ({ write, publish }: Pair, depth: number, handler: Span, usesAnswer: boolean): boolean => {
-    const [written, sent] = [originsOf(write, depth, handler), originsOf(publish, depth, handler)];
-    if (written === null || sent === null) return true;
-    const isMadeFrom = (origins: Origins, { stack, effect }: Side): boolean =>
-      origins.expressions.some(({ fact }) => fact === callAt(stack[depth] ?? effect)?.fact);
-    return (
-      shareVariable(written, sent) ||
-      (isMadeFrom(sent, write) && (usesAnswer || written.variables.length > 0)) ||
-      (isMadeFrom(written, publish) && sent.variables.length > 0)
-    );
+  const data = handlerDataIn(state.program);
+  const hasOutsideEffect = oncePerObject((call: CallFact) => listOutsideEffects(state, call).length > 0);
+  const tools: Tools = {
+    ...data,
+    leavesProcess: (node) => {
+      const call = data.callAt(node);
+      return call !== null && hasOutsideEffect(call.fact);
+    },
+    isPassedOn: oncePerObject((call: CallNode) => isReturnedAsItIs(state.program, call)),
+    trustsNames: !state.disabledHeuristics.has(LOOKUP_FUNCTION.id),
   };
-  return (pair, depth, handler) => {
-    for (const { effect, stack } of [pair.write, pair.publish]) {
-      const { kind } = effect;
-      if (kind === 'publish' && stack.length - depth < NEAREST_PUBLISH) continue;
-      const asked = findAsked(stack, { depth, kind, isPassedOn });
-      if (asked === null) continue;
-      const { call, usedAt } = asked;
-      const own = callAt(stack[depth] as CallNode);
-      const isForOther = usedAt - depth >= FAR_BELOW || (usedAt > depth && own !== null && leavesProcess(own.fact));
-      if ((kind === 'write' && isForOther) || !isJoined(pair, depth, handler, usedAt === depth)) return { kind, call };
-    }
-    return null;
-  };
+  return (meeting) => findLazyWrite(meeting, tools) ?? findByProduct(meeting, tools) ?? findOwnRows(meeting, tools);
 }
 
-function withCallee(
-  call: Located<CallFact> | null,
-  { callee }: CallNode,
-): (Located<CallFact> & { callee: Span }) | null {
-  return call === null ? null : { ...call, callee: callee.span };
+/** A function writes only at times, in order to answer: it makes a missing key, or renews a token. */
+function findLazyWrite(meeting: Meeting, tools: Tools): Warning | null {
+  const calls = listCalls(meeting.pair.write.stack, meeting);
+  const at = calls.findLastIndex(({ body }) => answersWithout(body, 'write'));
+  const [first, asked] = [calls[0], calls[at]];
+  if (first === undefined || asked === undefined) return null;
+  const user = calls.findLastIndex((call, index) => index === 0 || (index <= at && !tools.isPassedOn(call)));
+  if (calls[user]?.result === 'dropped') return null;
+  const warning = (): Warning =>
+    toWarning(asked, `'${asked.callee.name}' is called for its answer, and writes only at times, on the way to that.`);
+  if (user >= FAR_BELOW || (user > 0 && tools.leavesProcess(first))) return warning();
+  const links = tools.linksOf(meeting);
+  if (links === null) return null;
+  if (!links.sharesVariable && !(links.sendsAnswer && (user === 0 || links.isWriteGivenData))) return warning();
+  return tools.trustsNames && isNamedLookup(asked) ? { ...warning(), heuristic: LOOKUP_FUNCTION.id } : null;
+}
+
+/** `ensureAccount` and `findOrCreate` say that they write. */
+function isNamedLookup({ callee: { name } }: CallNode): boolean {
+  const own = name.slice(name.lastIndexOf('.') + 1);
+  return BACKFILLING_LOOKUP.test(own) && !MUTATING_LOOKUP.test(own) && !own.startsWith('ensure');
+}
+
+/** A call publishes far below, on the way to its answer: a meter counts the bytes of a request. */
+function findByProduct(meeting: Meeting, tools: Tools): Warning | null {
+  const calls = listCalls(meeting.pair.publish.stack, meeting);
+  const [first] = calls;
+  if (first === undefined || calls.length < NEAREST_PUBLISH || first.result !== undefined) return null;
+  const isRequest = tools.leavesProcess(first);
+  const links = isRequest || answersWithout(first.body, 'publish') ? tools.linksOf(meeting) : null;
+  if (links === null || links.sharesVariable || links.sendsAnswer) return null;
+  if (links.writesAnswer && links.isPublishGivenData && !isRequest) return null;
+  const text = `'${first.callee.name}' is called for its answer, and publishes on the way to that, with no data of the write.`;
+  return toWarning(first, text);
+}
+
+/** One step of a sweep publishes the rows that it reads itself, and another has written to another table. */
+function findOwnRows(meeting: Meeting, tools: Tools): Warning | null {
+  const { write, publish } = meeting.pair;
+  const [[first], { target }] = [listCalls(publish.stack, meeting), write.effect];
+  if (first === undefined || target === null || publish.rows?.includes(target) !== false) return null;
+  const links = tools.linksOf(meeting);
+  if (links === null || links.isPublishGivenData || links.sendsAnswer || links.writesAnswer) return null;
+  return toWarning(first, `'${first.callee.name}' publishes rows that it reads itself, and another table is written.`);
+}
+
+function toWarning({ span, line }: CallNode, evidence: string): Warning {
+  return { reason: 'side-effect', text: `The message does not announce the write: ${evidence}`, file: span.file, line };
+}
+
+/** Returns the calls below the handler, without those by which a wrapper gets back to a closure of its caller. */
+function listCalls(stack: readonly CallNode[], { depth, handler }: Meeting): readonly CallNode[] {
+  const calls: CallNode[] = [];
+  for (const call of stack.slice(depth)) {
+    const isIn = (outer: Span): boolean => call.callee !== call.home && isWithin(call.callee.span, outer);
+    const owner = calls.findLastIndex(({ callee }) => isIn(callee.span));
+    if (owner >= 0 || isIn(handler)) calls.length = owner + 1;
+    else calls.push(call);
+  }
+  return calls;
 }
 
 /** True for `return find(id)` and `const found = await find(id); return found;`. */
@@ -93,25 +115,4 @@ function isReturnedAsItIs(program: Program, { result, isTaken, span }: CallNode)
     step.kind === 'declare' && step.value !== null && encloses(step.value, span) ? boundNames(step.binding) : [],
   );
   return steps.some((step) => step.kind === 'return' && step.value?.kind === 'name' && step.value.name === name);
-}
-
-/** Returns the innermost call of a stack that can answer without an effect of that kind, and the depth of the function that uses the answer. */
-function findAsked(
-  stack: readonly CallNode[],
-  {
-    depth,
-    kind,
-    isPassedOn,
-  }: { readonly depth: number; readonly kind: EffectKind; readonly isPassedOn: (call: CallNode) => boolean },
-): { readonly call: CallNode; readonly usedAt: number } | null {
-  for (let at = stack.length - 1; at >= depth; at -= 1) {
-    const call = stack[at] as CallNode;
-    if (!answersWithout(call.body, kind)) continue;
-    const usedAt = Math.max(
-      depth,
-      stack.findLastIndex((each, index) => index <= at && !isPassedOn(each)),
-    );
-    if (stack[usedAt]?.result !== 'dropped') return { call, usedAt };
-  }
-  return null;
 }
