@@ -6,7 +6,7 @@ import type { Workspace } from '../workspace/workspace.js';
 import { compilerOptions, programOf } from './compiler.js';
 import { acceptedByOwnCompiler, errorsOfOwnCompiler } from './own-compiler.js';
 import { directoriesUp, parseJson, property } from './style.js';
-import { packageName } from '../workspace/runtime-package.js';
+import { ANY_PACKAGE_NAME } from '../workspace/runtime-package.js';
 
 /** Messages of the syntax errors of a file. */
 export function syntaxErrors(source: ts.SourceFile): readonly string[] {
@@ -87,7 +87,7 @@ function checkUnder(
 ): TypesCheck | null {
   const absolute = (file: string): string => path.resolve(workspace.root, file);
   const options = compilerOptions(absolute(tsconfig));
-  if (!hasInstall(workspace, own[0]?.file ?? '')) return null;
+  if (!hasInstall(workspace, own[0]?.file ?? '') || own.some(({ file }) => lacksRuntime(workspace, file))) return null;
   const texts = (when: 'before' | 'after'): ReadonlyMap<string, string> =>
     new Map(files.map((change) => [absolute(change.file), change[when] ?? '']));
   const after = programOf(texts('after'), options);
@@ -116,20 +116,34 @@ function checkUnder(
  * The project's own typings for a dependency are no install, and neither are a few packages of a monorepo's root.
  */
 function hasInstall(workspace: Workspace, file: string): boolean {
-  const folders = [path.dirname(path.resolve(workspace.root, file))];
-  for (const folder of folders) if (path.dirname(folder) !== folder) folders.push(path.dirname(folder));
-  const isInstalled = (name: string): boolean =>
-    folders.some((folder) =>
-      [name, `@types/${name}`].some((each) => ts.sys.directoryExists(path.join(folder, 'node_modules', each))),
-    );
-  const declared = (group: string): readonly string[] =>
+  const needsTypings = listDeclared(workspace, file, 'devDependencies').includes('@types/node');
+  if ((needsTypings && !isInstalled(workspace, file, '@types/node')) || lacksRuntime(workspace, file)) return false;
+  const dependencies = listDeclared(workspace, file, 'dependencies');
+  const installed = dependencies.filter((name) => isInstalled(workspace, file, name));
+  return dependencies.length > 0 && installed.length * 2 >= dependencies.length;
+}
+
+/** Whether the package around a file depends on the runtime, under any of its names, and has not installed it. */
+function lacksRuntime(workspace: Workspace, file: string): boolean {
+  return listDeclared(workspace, file, 'dependencies').some(
+    (name) => ANY_PACKAGE_NAME.test(name) && !isInstalled(workspace, file, name),
+  );
+}
+
+function listDeclared(workspace: Workspace, file: string, group: string): readonly string[] {
+  return (
     directoriesUp(file)
       .map((directory) => Object.keys(property(parseJson(workspace.read(`${directory}package.json`)), group) ?? {}))
-      .find((names) => names.length > 0) ?? [];
-  if (declared('devDependencies').includes('@types/node') && !isInstalled('@types/node')) return false;
-  const dependencies = declared('dependencies');
-  if (dependencies.includes(packageName) && !isInstalled(packageName)) return false;
-  return dependencies.length > 0 && dependencies.filter(isInstalled).length * 2 >= dependencies.length;
+      .find((names) => names.length > 0) ?? []
+  );
+}
+
+function isInstalled(workspace: Workspace, file: string, name: string): boolean {
+  const folders = [path.dirname(path.resolve(workspace.root, file))];
+  for (const folder of folders) if (path.dirname(folder) !== folder) folders.push(path.dirname(folder));
+  return folders.some((folder) =>
+    [name, `@types/${name}`].some((each) => ts.sys.directoryExists(path.join(folder, 'node_modules', each))),
+  );
 }
 
 /** Messages of new `integrationEvent(…)` calls that have, by their type, an `eventId`, or an `occurredAt` that is not a time. */

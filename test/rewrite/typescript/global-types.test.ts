@@ -32,3 +32,19 @@ it('still finds the type errors that depend on any of them', async () => {
   const errors = checkTypes(workspace, [{ file: 'a.ts', before: null, after }], '.')?.errors;
   expect(errors).toEqual(values.map(() => "a.ts: Type 'number' is not assignable to type 'string'."));
 });
+
+it("checks no types until the runtime is installed, also under a service's own name for it", async () => {
+  const cwd = temporaryProject({
+    'package.json': JSON.stringify({ workspaces: ['desk', 'shelf'] }),
+    'desk/package.json': JSON.stringify({ dependencies: { '@outboxify/runtime-desk': '*', plain: '*' } }),
+    'shelf/package.json': JSON.stringify({ dependencies: { plain: '*' } }),
+    'tsconfig.json': JSON.stringify({ compilerOptions: { strict: true, lib: ['es5'] } }),
+    'node_modules/@types/plain/index.d.ts': 'export {};\n',
+  });
+  const { workspace } = await openContext({ cwd, quiet: true });
+  const changes = [
+    { file: 'shelf/a.ts', before: null, after: 'export {};' },
+    { file: 'desk/a.ts', before: null, after: "export * from '@outboxify/runtime-desk/capture';" },
+  ];
+  expect(checkTypes(workspace, changes, 'desk')).toBeNull();
+});
