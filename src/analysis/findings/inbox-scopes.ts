@@ -77,7 +77,7 @@ export function findScopedWrites(
     } else if (node.kind === 'try') {
       visitAll(node.block, isScoped);
       // A duplicate does not fail, so it never gets to the `catch` around an inbox.
-      visitAll(node.handler ?? [], isScoped || holdsInbox(node.block));
+      visitAll(node.handler ?? [], isScoped || (inboxes.length > 0 && holdsInbox(node.block)));
       visitAll(node.finalizer, isScoped);
     } else for (const body of childrenOf(node)) visitAll(body, isScoped);
   };

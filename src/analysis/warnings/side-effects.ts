@@ -2,7 +2,7 @@
 import { oncePerObject } from '../../core/memo.js';
 import { isWithin, type Span } from '../../core/place.js';
 import type { Warning } from '../../core/warning.js';
-import type { CallFact } from '../../ir/facts.js';
+import type { CallFact, Expression } from '../../ir/facts.js';
 import { allSteps, boundNames } from '../../ir/visit.js';
 import type { CallNode } from '../domain/effects.js';
 import { BACKFILLING_LOOKUP, LOOKUP_FUNCTION, MUTATING_LOOKUP } from '../heuristics/bookkeeping.js';
@@ -10,17 +10,19 @@ import type { InterpreterState } from '../interpreter/state.js';
 import { answersWithout } from '../paths/answers.js';
 import type { Program } from '../symbols/program.js';
 import { handlerDataIn, type HandlerData, type Meeting } from './handler-data.js';
+import { findOrigins } from './origins.js';
 import { listOutsideEffects } from './outside-calls.js';
-import { encloses, listFunctionsAround } from './site.js';
+import { encloses, listFunctionsAround, toSpan, type Located } from './site.js';
 
 /** Returns the evidence that the message of a pair does not announce its write, or null. */
 export type FindSideEffect = (meeting: Meeting) => Warning | null;
 
+type AnswerUse = 'returned' | 'in-result' | 'used-up';
+
 interface Tools extends HandlerData {
   /** Whether a call reaches a client of another service. */
   readonly leavesProcess: (call: CallNode) => boolean;
-  /** Whether the caller returns the call's answer as its own. */
-  readonly isPassedOn: (call: CallNode) => boolean;
+  readonly useOf: (call: CallNode) => AnswerUse;
   readonly trustsNames: boolean;
 }
 
@@ -33,13 +35,14 @@ const NEAREST_PUBLISH = 3;
 export function sideEffectsIn(state: InterpreterState): FindSideEffect {
   const data = handlerDataIn(state.program);
   const hasOutsideEffect = oncePerObject((call: CallFact) => listOutsideEffects(state, call).length > 0);
+  const uses = new Map<Located<CallFact> | null, AnswerUse>();
   const tools: Tools = {
     ...data,
     leavesProcess: (node) => {
       const call = data.callAt(node);
       return call !== null && hasOutsideEffect(call.fact);
     },
-    isPassedOn: oncePerObject((call: CallNode) => isReturnedAsItIs(state.program, call)),
+    useOf: (node) => uses.getOrInsertComputed(data.callAt(node), (call) => findAnswerUse(state.program, call)),
     trustsNames: !state.disabledHeuristics.has(LOOKUP_FUNCTION.id),
   };
   return (meeting) => findLazyWrite(meeting, tools) ?? findByProduct(meeting, tools) ?? findOwnRows(meeting, tools);
@@ -51,11 +54,14 @@ function findLazyWrite(meeting: Meeting, tools: Tools): Warning | null {
   const at = calls.findLastIndex(({ body }) => answersWithout(body, 'write'));
   const [first, asked] = [calls[0], calls[at]];
   if (first === undefined || asked === undefined) return null;
-  const user = calls.findLastIndex((call, index) => index === 0 || (index <= at && !tools.isPassedOn(call)));
+  const way = calls.slice(0, at + 1);
+  const user = way.findLastIndex((call, index) => index === 0 || tools.useOf(call) !== 'returned');
+  const end = way.findLastIndex((call, index) => index === 0 || tools.useOf(call) === 'used-up');
   if (calls[user]?.result === 'dropped') return null;
   const warning = (): Warning =>
     toWarning(asked, `'${asked.callee.name}' is called for its answer, and writes only at times, on the way to that.`);
-  if (user >= FAR_BELOW || (user > 0 && tools.leavesProcess(first))) return warning();
+  if ((end >= FAR_BELOW && calls[end]?.result !== 'dropped') || (user > 0 && tools.leavesProcess(first)))
+    return warning();
   const links = tools.linksOf(meeting);
   if (links === null) return null;
   if (!links.sharesVariable && !(links.sendsAnswer && (user === 0 || links.isWriteGivenData))) return warning();
@@ -107,12 +113,24 @@ function listCalls(stack: readonly CallNode[], { depth, handler }: Meeting): rea
   return calls;
 }
 
-/** True for `return find(id)` and `const found = await find(id); return found;`. */
-function isReturnedAsItIs(program: Program, { result, isTaken, span }: CallNode): boolean {
-  if (result !== 'returned' || isTaken !== true) return result === 'returned';
-  const steps = allSteps(listFunctionsAround(program, span)[0]?.body ?? []);
-  const [name] = steps.flatMap((step) =>
-    step.kind === 'declare' && step.value !== null && encloses(step.value, span) ? boundNames(step.binding) : [],
+/** Tells whether the caller returns a call's answer as it is, as in `const found = await find(id); return found;`, or something made from it. */
+function findAnswerUse(program: Program, call: Located<CallFact> | null): AnswerUse {
+  const [fn] = call === null ? [] : listFunctionsAround(program, toSpan(call));
+  if (call === null || fn === undefined) return 'returned';
+  const { file, fact } = call;
+  const steps = allSteps(fn.body);
+  const results = steps.flatMap((step) => (step.kind === 'return' ? (step.value ?? []) : []));
+  const names = steps.flatMap((step) =>
+    step.kind === 'declare' && step.value !== null && encloses(step.value, fact) ? boundNames(step.binding) : [],
   );
-  return steps.some((step) => step.kind === 'return' && step.value?.kind === 'name' && step.value.name === name);
+  const isAnswer = (e: Expression): boolean =>
+    e.kind === 'await' || e.kind === 'cast'
+      ? isAnswer(e.of)
+      : e === fact || (e.kind === 'name' && names.includes(e.name));
+  if (results.some(isAnswer)) return 'returned';
+  const { expressions } = findOrigins(
+    program,
+    results.map((e) => ({ file, fact: e })),
+  );
+  return expressions.some((each) => each.fact === fact) ? 'in-result' : 'used-up';
 }
