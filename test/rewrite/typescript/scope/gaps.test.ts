@@ -437,6 +437,31 @@ ${toFunctions(handlers)}`;
   expect(stated).toEqual({ ...expected(handlers), entryMade: 'all-writes' });
 });
 
+it('knows a model whose base class an index file exports, and lets only a deletion cascade to hooks', async () => {
+  const handlers = {
+    saving: ['const entry: Entry = given; await entry.save();', 'all-writes'],
+    deleting: ['const entry: Entry = given; await entry.destroy();', 'conditional'],
+  };
+  const source = `${queues}
+import { Sequelize } from 'sequelize';
+import { Row } from './rows';
+export const db = new Sequelize('postgres://');
+class Loan extends Row {}
+class Entry extends Row {}
+Entry.hasMany(Loan, { onDelete: 'cascade', hooks: true });
+const tell = async ({ tells }) => { if (tells) await fetch('/tell'); };
+Loan.afterSave(tell);
+Loan.afterDestroy(tell);
+${toFunctions(handlers)}`;
+  const files = {
+    'package.json': manifest('sequelize', 'sequelize-cli'),
+    'src/rows/index.ts': "export * from './row';",
+    'src/rows/row.ts': "import { Model } from 'sequelize';\nexport abstract class Row extends Model {}",
+    'src/loans.ts': source,
+  };
+  expect(await protectionsOf(files, [])).toEqual(expected(handlers));
+});
+
 it("follows a helper's event into a listener that only publishes, and a wrapper's transaction into a related query", async () => {
   const related = (trx) => `const loan = await Loan.query().findById(id);
 await together(undefined, async (trx) => { await loan.$relatedQuery('book'${trx}).patch({}); });`;

@@ -1,11 +1,10 @@
 /** Finds the models of a query whose row or model comes from elsewhere, as in `entry.boat.save()` or `model.bulkCreate(…)`. */
 import { ts } from '../../../../core/typescript.js';
-import { oncePerView, type Code } from '../code/code.js';
+import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
-import { findInSources } from '../code/sources.js';
-import { fileOf, type QueryStep } from '../code/steps.js';
-import { importOf } from '../values/client-source.js';
+import type { QueryStep } from '../code/steps.js';
 import { findHeldValues, ITEM, type Path } from '../values/held-values.js';
+import { findTypeDeclaration } from '../values/type-declarations.js';
 import { findModel, findModelOfReceiver, type Model } from './model-definitions.js';
 
 /** The methods by which a row saves, deletes or reads itself. Any other may be that of an association. */
@@ -84,33 +83,3 @@ function listModelsOfType(code: Code, type: ts.Node | undefined, path: Path, dep
   if (/^(?:Readonly)?Array$/.test(name)) return first === ITEM ? listIn(argument, rest) : null;
   return listIn(findModel(code, type.typeName) ?? findTypeDeclaration(code, type.typeName));
 }
-
-/** Returns the declaration of a name in its own file, or the only one in the project if the name is imported. */
-function findTypeDeclaration(code: Code, name: ts.EntityName): ts.Node | undefined {
-  if (!ts.isIdentifier(name)) return undefined;
-  const source = name.getSourceFile();
-  const isParameter = (node: ts.Node): boolean =>
-    (node as { readonly typeParameters?: readonly ts.TypeParameterDeclaration[] }).typeParameters?.some(
-      (each) => each.name.text === name.text,
-    ) === true;
-  if (ts.findAncestor(name, isParameter) !== undefined) return undefined;
-  const all = listTypesNamed(code, name.text);
-  const own = all.filter((each) => each.getSourceFile() === source);
-  const imported = importOf(code, source, name.text);
-  const isRenamed = imported !== null && (imported.exported ?? name.text) !== name.text;
-  const isOfPackage =
-    imported !== null && 'package' in imported && code.project.resolve(imported.package, fileOf(source)) === null;
-  const [only, other] = own.length > 0 || isRenamed || isOfPackage ? own : all;
-  return other === undefined ? only : undefined;
-}
-
-const listTypesNamed = oncePerView((code, name: string): readonly ts.Node[] => {
-  const isNamed = (node: ts.Node): node is ts.Node =>
-    (ts.isTypeAliasDeclaration(node) || ts.isInterfaceDeclaration(node) || ts.isClassDeclaration(node)) &&
-    node.name?.text === name;
-  return findInSources(
-    code,
-    new RegExp(String.raw`\b(?:type|interface|class) ${name.replaceAll('$', '\\$')}\b`),
-    isNamed,
-  );
-});

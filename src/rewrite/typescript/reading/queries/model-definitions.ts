@@ -12,6 +12,7 @@ import { methodOf } from '../code/method-name.js';
 import { findInSources, oncePerService } from '../code/sources.js';
 import { injectionsOf } from '../values/constants.js';
 import { endsOf } from '../values/origins.js';
+import { findTypeDeclaration } from '../values/type-declarations.js';
 
 export type Model = ts.ClassLikeDeclaration | ts.CallExpression;
 
@@ -72,7 +73,9 @@ export const withBaseClasses = oncePerView((code, model: Model): readonly Model[
   const classes = new Set([model]);
   for (const each of classes) {
     const base = baseOf(each);
-    if (base !== undefined) for (const end of endsOf(code, base).filter(ts.isClassLike)) classes.add(end);
+    if (base === undefined) continue;
+    const ends = endsOf(code, base).map((end) => (end === base ? (findTypeDeclaration(code, base) ?? end) : end));
+    for (const end of ends.filter(ts.isClassLike)) classes.add(end);
   }
   return [...classes];
 });

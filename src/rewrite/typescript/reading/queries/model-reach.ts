@@ -20,7 +20,8 @@ export type Reach = 'own' | 'possible' | 'none' | 'unknown';
 const USES_RELATIONS = /relat|join|Graph|include|populate|with|eager/i;
 /** Settings by which it does so without saying it. */
 const IMPLICIT_LOADS = /\beager: true|\b[dD]efaultScope\b/;
-const IMPLICIT_WRITES = /\bcascade\s*:|\bhooks: true/;
+const IMPLICIT_WRITES = /\bcascade\s*:/;
+const IMPLICIT_DELETES = /\bhooks: true/;
 const RELATION = /\b(?:belongsTo(?:Many)?|has(?:One|Many)|(?:One|Many)To(?:One|Many)|modelClass)\b/i;
 const MAX_INCLUDE_DEPTH = 6;
 
@@ -43,7 +44,9 @@ function findReachFrom(code: Code, query: QueryStep, own: Model, model: Model): 
   if (isReached(own)) return 'possible';
   const { node, action, orm } = query;
   if (action === 'read' && orm.joinsIncludes === true && !hasSeparateInclude(code, null)) return 'none';
-  const hasImplicit = isInSources(code, action === 'read' ? IMPLICIT_LOADS : IMPLICIT_WRITES);
+  const hasImplicit =
+    isInSources(code, action === 'read' ? IMPLICIT_LOADS : IMPLICIT_WRITES) ||
+    (action !== 'read' && /destroy|remove|truncate/i.test(node.getText()) && isInSources(code, IMPLICIT_DELETES));
   const included = listIncludedBy(code, node);
   const named = listNamedModels(code, node);
   if ([...named, ...(included ?? [])].some(isReached)) return 'possible';
