@@ -210,7 +210,12 @@ it("takes 'only-reads' as another name for 'harmless'", async () => {
   expect(await choicesOf('two')).toEqual([]);
   expect(await choicesOf('known')).toContain('harmless');
   const { findings } = await run('scan');
-  expect(findings.map(({ rewrite }) => rewrite.protection)).toEqual(['all-writes', 'all-writes', 'gap', 'all-writes']);
+  expect(Object.fromEntries(findings.map(({ handler, rewrite }) => [handler.name, rewrite.protection]))).toEqual({
+    one: 'all-writes',
+    two: 'all-writes',
+    known: 'gap',
+    plain: 'all-writes',
+  });
   const printed = async (name) => (await outboxify(['rewrite', name, '--to', 'dual-publish'], { cwd })).stderr;
   expect(await printed('two')).toContain('gap:loan-stats:summarize=only-reads');
   expect(await printed('plain')).not.toContain('only-reads');
