@@ -24,12 +24,12 @@ function save(id) {
 
 exports.place = async function place(id) {
   await timed(() => save(id));
-  await redis.publish('order.placed', JSON.stringify({ id }));
+  await redis.xadd('order.placed', '*', 'body', JSON.stringify({ id }));
 };
 
 exports.pay = async function pay(id) {
   await timed(() => pool.query('INSERT INTO payments (id) VALUES ($1)', [id]));
-  await redis.publish('order.paid', JSON.stringify({ id }));
+  await redis.xadd('order.paid', '*', 'body', JSON.stringify({ id }));
 };
 `;
 const observed = { calls: 14, maxTransactionMs: 2.4, outsideCalls: [], earlyCommits: 0 };
