@@ -5,7 +5,7 @@ import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 const MANIFEST = JSON.stringify({ dependencies: { amqplib: '*', pg: '*' } });
 
-/** Each call with a new argument is charged 1,000 steps. */
+/** Each call with a new statement is charged 1,000 steps. */
 const BURN = `function burn(name) { return; ${'name; '.repeat(998)}}`;
 
 function times(count: number, line: (index: number) => string): string {
@@ -14,14 +14,14 @@ function times(count: number, line: (index: number) => string): string {
 
 /** Eight entries that exhaust their budget and publish nothing. */
 const REPORTS = `${BURN}
-${times(8, (entry) => `export function report${entry}() { ${times(45, (call) => `burn('${entry}.${call}');`)} }`)}`;
+${times(8, (entry) => `export function report${entry}() { ${times(45, (call) => `burn('SELECT ${entry}.${call}');`)} }`)}`;
 
 /** A handler that needs 20,000 steps to get from its write to its publish. */
 const PLACE = `import type { Channel } from 'amqplib';
 import type { Pool } from 'pg';
 export async function place(db: Pool, channel: Channel) {
   await db.query('INSERT INTO orders DEFAULT VALUES');
-  ${times(20, (call) => `burn('${call}');`)}
+  ${times(20, (call) => `burn('SELECT ${call}');`)}
   announce(channel);
 }
 function announce(channel) { channel.publish('orders', 'order.placed', Buffer.from('1')); }

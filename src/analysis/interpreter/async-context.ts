@@ -19,6 +19,8 @@ export interface AsyncContextState {
   values: ReadonlyMap<string, Value>;
   /** Counts the stores that outlive the function that made them. A run that changes the count is not memoized. */
   changes: number;
+  /** Counts the uses of properties of handles. A run that changes the count is not memoized either, unless the transaction is its own. */
+  handleUses: number;
   /** Every transaction handle stored so far, by slot. */
   readonly known: Map<string, Value>;
   /** Values that middleware stores for request handlers. */
@@ -30,7 +32,14 @@ export interface AsyncContextState {
 const NO_SLOTS: AsyncContextState['values'] = new Map();
 
 export function emptyAsyncContext(): AsyncContextState {
-  return { values: NO_SLOTS, changes: 0, known: new Map(), middlewareValues: new Map(), sought: new Set() };
+  return {
+    values: NO_SLOTS,
+    changes: 0,
+    handleUses: 0,
+    known: new Map(),
+    middlewareValues: new Map(),
+    sought: new Set(),
+  };
 }
 
 /** Returns the async context's part of a memoization key; empty if nothing is stored. */

@@ -3,6 +3,7 @@
 import type { Catalog } from '../../adapters/catalog.js';
 import type { FunctionFact } from '../../ir/facts.js';
 import { hasKind, kindsOfCall } from '../domain/effects.js';
+import { mayBeStatement } from '../domain/strings.js';
 import { UNKNOWN, type Value } from '../domain/values.js';
 import type { InterpreterState, Summary } from './state.js';
 
@@ -46,6 +47,7 @@ function isPlainData(catalog: Catalog, value: Value, depth: number): boolean {
   switch (value.kind) {
     case 'string':
     case 'template':
+      return !mayBeStatement(value);
     case 'boolean':
     case 'written':
       return true;

@@ -2,7 +2,7 @@
 import type { FunctionFact, TypeFact } from '../../ir/facts.js';
 import { alternatives, isKnown, union, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
 import { homeOf, type InterpreterState } from './state.js';
-import { summarizeFunction } from './summaries.js';
+import { findLastResult, summarizeFunction } from './summaries.js';
 import { typeArgumentValue } from './type-arguments.js';
 import { typeValue } from './typing.js';
 
@@ -68,9 +68,7 @@ function plainName(type: TypeFact | null): string | null {
 
 function resultOf(state: InterpreterState, value: Value): Value {
   if (value.kind !== 'function') return UNKNOWN;
-  return summarizeFunction(state, {
-    value,
-    args: [],
-    home: homeOf(state, value.file, state.program.functionFact(value.file, value.id)),
-  }).value;
+  // A second run for each wrapper would double the work with every level of them.
+  const home = homeOf(state, value.file, state.program.functionFact(value.file, value.id));
+  return findLastResult(value) ?? summarizeFunction(state, { value, args: [], home }).value;
 }

@@ -34,14 +34,14 @@ export function setHandleProperty(
   if (key === null) return;
   state.assigned.set(key, value);
   if (value.kind === 'array') listsOnHandles.add(value);
-  state.asyncContext.changes += 1;
+  state.asyncContext.handleUses += 1;
 }
 
-/** Returns the property's last assigned value. It differs for each transaction, so `kept.changes` is raised to prevent memoization. */
+/** Returns the property's last assigned value. It differs for each transaction, so the run is not memoized. */
 export function findHandleProperty(state: InterpreterState, handle: ExternalValue, name: string): Value | undefined {
   const key = keyOf(handle, name);
   const value = key === null ? undefined : state.assigned.get(key);
-  if (value !== undefined) state.asyncContext.changes += 1;
+  if (value !== undefined) state.asyncContext.handleUses += 1;
   return value;
 }
 

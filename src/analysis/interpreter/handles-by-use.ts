@@ -38,10 +38,12 @@ export function findHandleByUse(
   frame: Frame,
   { fact, object, args }: { readonly fact: CallFact; readonly object: Value; readonly args: readonly Value[] | null },
 ): ExternalValue | null {
-  const origin = fact.callee.kind === 'member' ? findOpaqueOrigin(state, object) : null;
-  if (origin === null || fact.callee.kind !== 'member') return null;
+  if (fact.callee.kind !== 'member') return null;
   const { name: method, object: receiver } = fact.callee;
   const { orm, prismaModels } = state.storageOf(frame.file);
+  const hasRule = args === null ? orm === 'prisma' || orm === 'mongodb' : orm !== null && orm in SQL_DRIVERS;
+  const origin = hasRule ? findOpaqueOrigin(state, object) : null;
+  if (origin === null) return null;
   const handle = (type: ExternalName, target: string | null = null): ExternalValue =>
     externalOf(type, { target, usedAs: { package: origin === '' ? null : origin } });
   if (args === null && orm === 'prisma') {

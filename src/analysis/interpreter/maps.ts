@@ -53,7 +53,7 @@ export function callMap(
       handOver(state, [value]); // a stored closure escapes: it may be called at any time
       noteStoredCallbacks(state, [value]);
       noteStoredHandle(state, value);
-      setHandleProperty(state, key, [nameOf(map), value]);
+      if (isList(value)) setHandleProperty(state, key, [nameOf(map), value]);
       put(map, name, value);
       return map;
     case 'forEach':
@@ -65,7 +65,7 @@ export function callMap(
 
 let mapsNamed = 0;
 
-/** What a map holds for a transaction's handle counts as a property of the handle, under this name: `afterCommit.set(tx, [])`. */
+/** The list that a map holds for a transaction's handle counts as a property of the handle, under this name: `afterCommit.set(tx, [])`. */
 const nameOf = oncePerObject<MapValue, string>(() => `[map ${(mapsNamed += 1)}]`);
 
 /** Returns the identity of a key that is a constant string or a class, or else null. */

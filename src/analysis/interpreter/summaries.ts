@@ -1,6 +1,7 @@
 import type { FunctionRef } from '../../core/finding.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { FunctionFact } from '../../ir/facts.js';
+import { hasKind, kindsOfCall } from '../domain/effects.js';
 import { shortened, valueKey } from '../domain/keys.js';
 import { endRun, isVariant, keyAtStart, keyNow, repeat, startRun } from '../domain/lists.js';
 import { either } from '../domain/strings.js';
@@ -12,7 +13,7 @@ import { asyncContextKey } from './async-context.js';
 import { outlivesEntry } from './budget.js';
 import { selfOf } from './commonjs.js';
 import { markCalled } from './completions.js';
-import { addRun, costOf, widenArguments } from './costly-functions.js';
+import { addRun, costOf, widenArguments, type Cost } from './costly-functions.js';
 import { genericResult } from './generics.js';
 import { resolveLateType } from './late-binding.js';
 import { tellHandlesApart } from './handle-parameters.js';
@@ -22,6 +23,7 @@ import { simplifyIdleBody } from './push-calls.js';
 import { DEPTH_LIMIT, functionRef, homeOf, type Frame, type InterpreterState, type Summary } from './state.js';
 import { runSteps } from './steps.js';
 import { restoreTransactionFields } from './transaction-fields.js';
+import { holdsHandle } from './transaction-handles.js';
 import { typeArgumentValue, withReturnTypeArgs } from './type-arguments.js';
 import { typeValue } from './typing.js';
 
@@ -40,12 +42,27 @@ export interface Run {
 }
 
 /** Returns the function's effect summary, memoized per calling context. A recursive call has no effects. */
-export function summarizeFunction(state: InterpreterState, asked: Run): Summary {
-  const { value } = asked;
+export function summarizeFunction(state: InterpreterState, run: Run): Summary {
+  const cost = costOf(state, state.program.functionFact(run.value.file, run.value.id));
+  const { hasEffects } = cost;
+  const args = run.isEntry === true ? run.args : widenArguments(state, cost, run.args);
+  const shared = findOrMakeSummary(state, args === run.args ? run : { ...run, args }, cost);
+  // Only the dropped data may have kept the function from its first effects.
+  const summary = args !== run.args && cost.hasEffects !== hasEffects ? findOrMakeSummary(state, run, cost) : shared;
+  if (run.value.scope !== null) results.set(run.value, summary.value);
+  return summary;
+}
+
+const results = new WeakMap<FunctionValue, Value>();
+
+/** Returns what a closure has given when it last ran; undefined if it has not. */
+export function findLastResult(closure: FunctionValue): Value | undefined {
+  return results.get(closure);
+}
+
+function findOrMakeSummary(state: InterpreterState, run: Run, cost: Cost): Summary {
+  const { value, args } = run;
   const fact = state.program.functionFact(value.file, value.id);
-  const cost = costOf(state, fact);
-  const args = asked.isEntry === true ? asked.args : widenArguments(state, cost, asked.args);
-  const run = args === asked.args ? asked : { ...asked, args };
   markCalled(value);
   const selfKey = value.self.kind === 'object' ? value.self.id : valueKey(value.self);
   const argKeys = args.map((arg) => valueKey(arg));
@@ -83,7 +100,7 @@ export function summarizeFunction(state: InterpreterState, asked: Run): Summary 
   state.running.add(current);
   state.nested.set(nesting, nested + 1);
   state.depth += 1;
-  const { changes, values } = state.asyncContext;
+  const { changes, handleUses, values } = state.asyncContext;
   const start = startRun(state.lists);
   const { budget } = state;
   const done = runIsolated(state, run, fact);
@@ -102,8 +119,18 @@ export function summarizeFunction(state: InterpreterState, asked: Run): Summary 
   else state.nested.set(nesting, nested);
   state.running.delete(current);
   state.caller = caller;
-  if (state.asyncContext.changes === changes) memoize(state, memory, memoKey, summary); // a run that changed the async context is not reused
+  if (state.asyncContext.handleUses !== handleUses && ownsTransaction(state, run, summary))
+    state.asyncContext.handleUses = handleUses;
+  // A run that changed the async context is not reused.
+  if (state.asyncContext.changes === changes && state.asyncContext.handleUses === handleUses)
+    memoize(state, memory, memoKey, summary);
   return summary;
+}
+
+/** Whether a run opens a transaction, and is neither given a handle nor returns one. */
+function ownsTransaction(state: InterpreterState, { value, args }: Run, summary: Summary): boolean {
+  const isShared = [value.self, ...args, summary.value].some((each) => holdsHandle(state, each));
+  return value.scope === null && !isShared && hasKind(kindsOfCall(summary.nodes), 'transaction');
 }
 
 /** Runs a function; an internal error ends only this run. A stack overflow is left to the entry. */
