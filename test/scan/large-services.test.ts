@@ -55,3 +55,15 @@ it('gives a costly helper no effect that its arguments rule out', () => {
     export async function stock() { await act('save', 's'); await jobs.add('stocked', {}); }`);
   expect(findings.map(({ handler }) => handler.name)).toEqual(['stock']);
 });
+
+it('keeps the names that a costly helper gives its queues and workers', () => {
+  const { findings, subscribers } = scan(`
+    import { Worker } from 'bullmq';
+    ${chores('note', 50)}
+    function open(name) { note(name); return new Queue(name); }
+    function listen(name) { note(name); new Worker(name, async () => {}); }
+    ${lines(12, (index) => `const queue${index} = open('q${index}'); listen('q${index}');`)}
+    export async function stock() { await pool.query('INSERT INTO shelves DEFAULT VALUES'); await queue11.add('stocked', {}); }`);
+  expect(findings.map(({ publish }) => publish.destination)).toEqual(['q11']);
+  expect(subscribers.map(({ destination }) => destination)).not.toContain(null);
+});

@@ -1,41 +1,68 @@
-// Bounds the calling contexts of costly functions, such as a parser or a builder of queries. Each text or object that such a function
-// is given would be a context of its own, and use up the steps that the service's handlers need.
+// Bounds the calling contexts of costly functions, such as a parser, a builder of queries or a logger. Each text or object that such a
+// function is given would be a context of its own, and use up the steps that the service's handlers need.
 import type { Catalog } from '../../adapters/catalog.js';
 import type { FunctionFact } from '../../ir/facts.js';
 import { hasKind, kindsOfCall } from '../domain/effects.js';
 import { mayBeStatement } from '../domain/strings.js';
-import { UNKNOWN, type Value } from '../domain/values.js';
+import { allAlternatives, isTold, UNKNOWN, type Value } from '../domain/values.js';
 import type { InterpreterState, Summary } from './state.js';
 
 /** What the runs of one function have cost so far. */
 export interface Cost {
   runs: number;
   steps: number;
-  /** A run has written, published or stored. What it is given may then say which table or queue. */
-  hasEffects: boolean;
+  /** A run has written, used a broker or a container, filled a list or returned a client. Its data may then say which table, queue or event. */
+  needsData: boolean;
+  /** A run has returned something that is known. */
+  hasResult: boolean;
   isRecursive: boolean;
 }
 
 /** A function is costly after this many runs of at least this many steps on average. */
 const [FEWEST_RUNS, FEWEST_STEPS] = [8, 30];
-const FEWEST_STEPS_WITH_EFFECTS = 400;
+const FEWEST_STEPS_IF_DATA_IS_NEEDED = 400;
+
+/** So is one that needs no data and returns nothing, after this many runs of any size. */
+const MOST_IDLE_RUNS = 32;
 
 export function costOf({ costs }: InterpreterState, fact: FunctionFact): Cost {
-  return costs.getOrInsertComputed(fact, () => ({ runs: 0, steps: 0, hasEffects: false, isRecursive: false }));
+  return costs.getOrInsertComputed(fact, () => ({
+    runs: 0,
+    steps: 0,
+    needsData: false,
+    hasResult: false,
+    isRecursive: false,
+  }));
 }
 
-export function addRun(cost: Cost, { nodes }: Summary, steps: number): void {
-  const kinds = kindsOfCall(nodes);
+/** Makes a run, and adds it to its function's cost. */
+export function withCost(state: InterpreterState, cost: Cost, run: () => Summary): Summary {
+  const { budget, namedUses } = state;
+  const puts = state.lists.log.length;
+  const summary = run();
+  const kinds = kindsOfCall(summary.nodes);
   cost.runs += 1;
-  cost.steps += steps;
-  cost.hasEffects ||= hasKind(kinds, 'write') || hasKind(kinds, 'publish') || hasKind(kinds, 'store');
+  cost.steps += budget - state.budget;
+  cost.hasResult ||= isTold(summary.value);
+  cost.needsData ||=
+    (['write', 'publish', 'store'] as const).some((kind) => hasKind(kinds, kind)) ||
+    state.namedUses > namedUses ||
+    state.lists.log.length > puts ||
+    !isPlainData(state.catalog, summary.value, 0);
+  return summary;
 }
 
 /** Returns the arguments with which a function is run: those of a costly one without their plain data, so that its calls share a summary. */
 export function widenArguments({ catalog }: InterpreterState, cost: Cost, args: readonly Value[]): readonly Value[] {
-  const steps = cost.hasEffects && !cost.isRecursive ? FEWEST_STEPS_WITH_EFFECTS : FEWEST_STEPS;
-  if (cost.runs < FEWEST_RUNS || cost.steps < cost.runs * steps) return args;
-  return args.map((arg) => (arg.kind !== 'undefined' && isPlainData(catalog, arg, 0) ? UNKNOWN : arg));
+  const steps = cost.needsData && !cost.isRecursive ? FEWEST_STEPS_IF_DATA_IS_NEEDED : FEWEST_STEPS;
+  const isCostly = cost.runs >= FEWEST_RUNS && cost.steps >= cost.runs * steps;
+  if (!isCostly && (cost.runs < MOST_IDLE_RUNS || cost.needsData || cost.hasResult)) return args;
+  const widened = args.map((arg) => (arg.kind !== 'undefined' && isPlainData(catalog, arg, 0) ? UNKNOWN : arg));
+  // A text beside a function, a class or a service may be the name under which that is registered.
+  const mayRegister = allAlternatives(widened).some((arg) =>
+    arg.kind === 'external' ? !catalog.isStore(arg.module) : isTold(arg),
+  );
+  return mayRegister && !cost.isRecursive ? args : widened;
 }
 
 /** Objects may contain themselves. What lies deeper counts as data. */

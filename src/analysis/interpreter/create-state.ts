@@ -48,6 +48,7 @@ export function createState(project: Project): InterpreterState {
     initialBudget: BUDGET,
     firstScope: 0,
     costs: new Map(),
+    namedUses: 0,
     accounts: new Map(),
     account: emptyAccount(),
     depth: 0,

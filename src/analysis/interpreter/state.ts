@@ -141,6 +141,8 @@ interface Limits {
   /** The id of the first scope that the current entry has made. */
   firstScope: number;
   readonly costs: Map<FunctionFact, Cost>;
+  /** The number of calls of libraries in which a text may name something: a queue, an event, a route or a service. */
+  namedUses: number;
   /** The steps that each service has spent, by its folder. */
   readonly accounts: Map<string, Account>;
   /** The account of the current entry's service. */

@@ -13,7 +13,7 @@ import { asyncContextKey } from './async-context.js';
 import { outlivesEntry } from './budget.js';
 import { selfOf } from './commonjs.js';
 import { markCalled } from './completions.js';
-import { addRun, costOf, widenArguments, type Cost } from './costly-functions.js';
+import { costOf, widenArguments, withCost, type Cost } from './costly-functions.js';
 import { genericResult } from './generics.js';
 import { resolveLateType } from './late-binding.js';
 import { tellHandlesApart } from './handle-parameters.js';
@@ -44,11 +44,11 @@ export interface Run {
 /** Returns the function's effect summary, memoized per calling context. A recursive call has no effects. */
 export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   const cost = costOf(state, state.program.functionFact(run.value.file, run.value.id));
-  const { hasEffects } = cost;
+  const { needsData } = cost;
   const args = run.isEntry === true ? run.args : widenArguments(state, cost, run.args);
   const shared = findOrMakeSummary(state, args === run.args ? run : { ...run, args }, cost);
-  // Only the dropped data may have kept the function from its first effects.
-  const summary = args !== run.args && cost.hasEffects !== hasEffects ? findOrMakeSummary(state, run, cost) : shared;
+  // Without its data, the function takes branches that this call may not.
+  const summary = args !== run.args && cost.needsData !== needsData ? findOrMakeSummary(state, run, cost) : shared;
   if (run.value.scope !== null) results.set(run.value, summary.value);
   return summary;
 }
@@ -102,9 +102,7 @@ function findOrMakeSummary(state: InterpreterState, run: Run, cost: Cost): Summa
   state.depth += 1;
   const { changes, handleUses, values } = state.asyncContext;
   const start = startRun(state.lists);
-  const { budget } = state;
-  const done = runIsolated(state, run, fact);
-  addRun(cost, done, budget - state.budget);
+  const done = withCost(state, cost, () => runIsolated(state, run, fact));
   restoreTransactionFields(state, values);
   const lists = endRun(state.lists, start);
   const summary: Summary = {
