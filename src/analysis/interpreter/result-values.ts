@@ -44,9 +44,9 @@ export function outcomeOf(state: InterpreterState, file: string, e: Expression, 
   }
 }
 
-/** Whether an outcome says that there is nothing, or that the call has failed. */
+/** Whether an outcome says that there is nothing, that the call has failed, or that it has not done its work: `{ saved: false }`. */
 export function isFailure(outcome: Outcome): boolean {
-  return [...outcome].some(([name, is]) => (is ? FAILURE_TEST.test(name) : name === ITSELF || SUCCESS_TEST.test(name)));
+  return [...outcome].some(([name, is]) => is === FAILURE_TEST.test(name));
 }
 
 /** True for `null`, `[]` and `0`. */

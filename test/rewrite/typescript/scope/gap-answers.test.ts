@@ -239,7 +239,7 @@ describe("the answer 'harmless'", () => {
     await rewrite('lend', '--answer', 'gap=harmless');
 
     expect(answers()).toEqual({ 'gap:call:src/loans.js:audit': 'harmless' });
-    expect((await run('scan')).findings[0]).toMatchObject({
+    expect((await run('scan')).findings.find(({ handler }) => handler.name === 'lend')).toMatchObject({
       stage: 'dual-publish',
       rewrite: { protection: 'last-write' },
     });
