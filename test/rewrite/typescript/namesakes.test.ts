@@ -30,7 +30,7 @@ it.each([
 ])('rewrites and undoes callbacks that share a name one by one, with %s', async (_, form) => {
   const { cwd, run, read, rewrite } = await plannedProject({ 'src/loans.js': source }, ['bullmq'], form);
   const sources = () => [...readTree(cwd)].filter(([file]) => file.startsWith('src/'));
-  const scan = async () => (await run('scan')).findings;
+  const scan = async () => (await run('scan')).findings.toSorted((a, b) => a.handler.line - b.handler.line);
   const stages = async () => (await scan()).map(({ stage }) => stage);
   const original = sources();
   const [first, second] = await scan();

@@ -40,7 +40,8 @@ it.each([
       "Boat.findAll({ include: ['berth'] })": 'none',
       'Boat.destroy(given)': 'none',
       "Crate.findAll({ include: ['content'] })": 'possible',
-      '(given ? Boat : Album).findAll()': 'unknown',
+      '(given ? Boat : Album).findAll()': 'none',
+      '(given ? Boat : given.model).findAll()': 'unknown',
     },
   ],
   [

@@ -32,7 +32,7 @@ exports.recall = async function recall(id) {
   const { rewrite, stages } = await plannedProject(script(head, { lend: "await tell('lent', id);" }), ['bullmq']);
   await rewrite('lend');
   await rewrite('close');
-  expect(await stages()).toEqual(['close dual-publish', 'recall legacy', 'lend dual-publish']);
+  expect(await stages()).toEqual(['recall legacy', 'close dual-publish', 'lend dual-publish']);
 });
 
 it.each([

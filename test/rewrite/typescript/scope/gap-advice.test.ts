@@ -17,8 +17,8 @@ async function byCaller(trx, id, isUrgent) {
   const handlers = ['bySetting', 'underTests', 'byCaller'].map(inTransaction).join('\n');
   const { run } = await plannedProject(script(`${head}\n${handlers}`, {}), ['bullmq']);
   const { findings } = await run('scan');
-  expect(findings.map(({ handler }) => handler.name)).toEqual(['bySettingLend', 'byCallerLend']);
-  expect(findings[0].rewrite.reasons).toMatchObject([{ code: 'own-outbox' }]);
+  expect(findings.map(({ handler }) => handler.name)).toEqual(['byCallerLend', 'bySettingLend']);
+  expect(findings[1].rewrite.reasons).toMatchObject([{ code: 'own-outbox' }]);
   expect(JSON.stringify(findings)).not.toMatch(/Move 'by(?:Setting|Caller)\(/);
 });
 
