@@ -48,7 +48,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     });
   }
   const kept = before === null ? defaultConfig : readConfig(root, file);
-  const workspace = openWorkspace(root, kept);
+  const workspace = openWorkspace(root, kept, { isCached: options.cache !== false });
   if (!isPhpProject(workspace)) assertProject({ workspace, cwd: root });
   assertManifest(workspace);
   assertNoCopy({ workspace, config: completeConfig(kept, workspace) });

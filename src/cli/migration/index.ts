@@ -1,4 +1,5 @@
 import { platformOf } from '../../adapters/orms.js';
+import { keepingAnalyses } from '../../analysis/recent.js';
 import { POOL_PLACE, type ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
@@ -29,7 +30,12 @@ import { lintChanges } from '../../editing/format.js';
 import { runAlerts } from './alerts.js';
 
 /** `outboxify migration outbox|inbox`. The clock is a parameter: the time is part of the migration's name. */
-export async function runMigration(options: MigrationOptions, clock: () => number = Date.now): Promise<ExitCode> {
+export function runMigration(options: MigrationOptions, clock: () => number = Date.now): Promise<ExitCode> {
+  // Up to four steps ask for the analysis.
+  return keepingAnalyses(() => addTable(options, clock));
+}
+
+async function addTable(options: MigrationOptions, clock: () => number): Promise<ExitCode> {
   const context = await openContext(options);
   assertServices(context);
   assertRuntimeVersion(context);

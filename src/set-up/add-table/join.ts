@@ -1,4 +1,5 @@
 import { hasPoolCall } from '../../core/scope-names.js';
+import { isSource } from '../../editing/project.js';
 import { choosePoolCall, isFirstSetUp, joinCommand } from '../../outbox-code/node/join.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { prepareJoin, toRegisterByHand } from '../join/prepare-join.js';
@@ -21,6 +22,10 @@ export async function withJoin(
   const generated = new Set(plan.code.map(({ file }) => file));
   const edited = plan.changes.filter(({ file }) => !generated.has(file));
   const context = { workspace: withChanges(workspace, edited), config };
+  // A migration's own files do not bear on the pool, and the analysis of the project without them may be at hand.
+  const editsCode = edited.some(({ file, before }) => before !== null && isSource(file));
+  const analyse: Analyser['analyse'] = async (project) =>
+    editsCode ? analyser.analyse(project) : { ...(await analyser.analyse({ workspace, config })) };
   const {
     changes,
     code,
@@ -29,7 +34,7 @@ export async function withJoin(
     place,
     notes = [],
     isUnsupported,
-  } = await prepareJoin(analyser, context, service, config.tables, call);
+  } = await prepareJoin({ ...analyser, analyse }, context, service, config.tables, call);
   if (isUnsupported === true)
     return isManual === true || service.form === 'explicit'
       ? plan
