@@ -68,7 +68,9 @@ async function compile() {
     stdio: ['ignore', 2, 2],
   });
   if (status !== 0) process.exit(status ?? 1);
-  await (await import('./bundle.mjs')).bundle();
+  const { bundle, bundleNativeClient } = await import('./bundle.mjs');
+  await bundle();
+  await bundleNativeClient();
   mkdirSync(path.dirname(stamp), { recursive: true });
   rmSync(stamp, { force: true });
   writeFileSync(stamp, state());

@@ -1,7 +1,8 @@
 // Bundles the compiled command line into dist/cli/. Node loads a few dozen files much faster than a thousand. Commands
 // stay in chunks of their own, and most dependencies stay outside.
-import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { build } from 'rolldown';
 
 /** Nearly every command uses a small part of these, and loading their many files would slow its start. */
@@ -48,4 +49,20 @@ export async function bundle() {
     output: { dir: 'dist/cli', format: 'esm', comments: false },
   });
   writeFileSync('dist/cli/LICENSES.txt', collectLicences(output.flatMap((chunk) => chunk.moduleIds ?? [])));
+}
+
+/**
+ * Ships the client of TypeScript 7, whose compiler comes in an optional dependency for each platform. The client's own
+ * package is no dependency, since its `tsc` could replace that of a project in node_modules/.bin.
+ *
+ * @type {() => Promise<void>}
+ */
+export async function bundleNativeClient() {
+  await build({
+    input: { index: fileURLToPath(import.meta.resolve('typescript-7/sync')) },
+    platform: 'node',
+    onLog: (_level, log) => console.error(log.message),
+    output: { dir: 'dist/native-client', format: 'esm', comments: false },
+  });
+  for (const file of ['LICENSE', 'NOTICE.txt']) cpSync(`node_modules/typescript-7/${file}`, `dist/native-client/${file}`);
 }

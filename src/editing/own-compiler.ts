@@ -1,47 +1,32 @@
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { ts } from '../core/typescript.js';
-
-const MISSING_MODULE = 2307;
+import { isInTexts, toCompilerError, type FindErrors, type Texts } from './compiler.js';
+import { isOnNativeCompiler, withOwnNativeCompiler } from './native-compiler.js';
 
 /**
  * Returns the files, among these texts, that the project's installed TypeScript compiles without an error. Returns none if
  * the project has no compiler, or the same version as outboxify. Paths are absolute.
  */
-export function acceptedByOwnCompiler(
-  tsconfig: string,
-  texts: ReadonlyMap<string, string>,
-  files: readonly string[],
-): readonly string[] {
+export function acceptedByOwnCompiler(tsconfig: string, texts: Texts, files: readonly string[]): readonly string[] {
   const own = files.length === 0 ? null : loadCompiler(tsconfig);
   const errors = own === null || own.version === ts.version ? null : compile(own, tsconfig, { texts, files });
   return files.filter((file) => errors?.get(file)?.length === 0);
 }
 
-/**
- * Returns what the project's installed TypeScript has against these texts, as `file:line message`. Returns nothing while an
- * import is missing, because a package may still have to be installed or built.
- */
-export function errorsOfOwnCompiler(
-  root: string,
-  tsconfig: string,
-  texts: ReadonlyMap<string, string>,
-): readonly string[] {
+/** Returns what the project's installed TypeScript has against each of these texts, or null if it cannot be run. */
+export function errorsOfOwnCompiler(tsconfig: string, texts: Texts): ReturnType<FindErrors> | null {
+  const files = [...texts.keys()];
+  if (isOnNativeCompiler(tsconfig)) return withOwnNativeCompiler(tsconfig, (findErrors) => findErrors(texts, files));
   const own = loadCompiler(tsconfig);
-  if (own === null) return [];
-  const errors = [...(compile(own, tsconfig, { texts, files: [...texts.keys()] })?.values() ?? [])].flat();
-  if (errors.some(({ code }) => code === MISSING_MODULE)) return [];
-  return errors.map(({ file, start = 0, messageText }) => {
-    const line = (file?.getLineAndCharacterOfPosition(start).line ?? 0) + 1;
-    return `${path.relative(root, file?.fileName ?? tsconfig)}:${line} ${own.flattenDiagnosticMessageText(messageText, ' ')}`;
-  });
+  return own === null ? null : compile(own, tsconfig, { texts, files });
 }
 
 function compile(
   own: typeof ts,
   tsconfig: string,
-  { texts, files }: { readonly texts: ReadonlyMap<string, string>; readonly files: readonly string[] },
-): ReadonlyMap<string, readonly ts.Diagnostic[]> | null {
+  { texts, files }: { readonly texts: Texts; readonly files: readonly string[] },
+): ReturnType<FindErrors> | null {
   const options = own.getParsedCommandLineOfConfigFile(
     tsconfig,
     { noEmit: true, incremental: false, composite: false },
@@ -54,9 +39,7 @@ function compile(
     readFile,
     jsDocParsingMode: ts.JSDocParsingMode.ParseForTypeErrors,
     fileExists: (file) => texts.has(path.resolve(file)) || own.sys.fileExists(file),
-    directoryExists: (folder) =>
-      own.sys.directoryExists(folder) ||
-      [...texts.keys()].some((file) => file.startsWith(path.resolve(folder) + path.sep)),
+    directoryExists: (folder) => own.sys.directoryExists(folder) || isInTexts(texts, folder),
     getSourceFile(file, how) {
       const text = readFile(file);
       return text === undefined ? undefined : own.createSourceFile(file, text, how);
@@ -70,7 +53,7 @@ function compile(
       const errors = [...program.getSyntacticDiagnostics(source), ...program.getSemanticDiagnostics(source)];
       // That option's errors are found only by the emit of declarations.
       if (options.isolatedDeclarations === true) errors.push(...program.getDeclarationDiagnostics(source));
-      return [[file, errors] as const];
+      return [[file, errors.map(toCompilerError)] as const];
     }),
   );
 }

@@ -3,10 +3,14 @@ import { ts } from '../core/typescript.js';
 import { isInFolder, isOfTests } from '../workspace/paths.js';
 import type { Change } from '../workspace/sink.js';
 import type { Workspace } from '../workspace/workspace.js';
-import { compilerOptions, programOf } from './compiler.js';
-import { acceptedByOwnCompiler, errorsOfOwnCompiler } from './own-compiler.js';
+import { compilerOptions, programOf, type Texts } from './compiler.js';
+import { parse } from './edits.js';
+import { findNewErrors } from './new-errors.js';
+import { errorsOfOwnCompiler } from './own-compiler.js';
 import { directoriesUp, parseJson, property } from './style.js';
 import { ANY_PACKAGE_NAME } from '../workspace/runtime-package.js';
+
+const MISSING_MODULE = 2307;
 
 /** Messages of the syntax errors of a file. */
 export function syntaxErrors(source: ts.SourceFile): readonly string[] {
@@ -39,6 +43,8 @@ export interface TypesCheck {
   readonly errors: readonly string[];
   /** Events that are new, and whose message has a field that the event's own would replace or that is no time. */
   readonly reserved: readonly string[];
+  /** False if some of the files could not be checked, or not by the TypeScript 7 of their project. */
+  readonly isComplete: boolean;
 }
 
 /**
@@ -63,51 +69,75 @@ export function checkTypes(
   const checks = [...tsconfigs].map(([tsconfig, own]) => checkUnder(workspace, tsconfig, own, files));
   if (checks[0] === undefined || checks[0] === null) return null;
   const known = checks.filter((check) => check !== null);
-  return { errors: known.flatMap(({ errors }) => errors), reserved: known.flatMap(({ reserved }) => reserved) };
+  return {
+    errors: known.flatMap(({ errors }) => errors),
+    reserved: known.flatMap(({ reserved }) => reserved),
+    isComplete:
+      [...tsconfigs.values()].flat().length === changes.filter(isTyped).length &&
+      checks.every((check) => check?.isComplete === true),
+  };
 }
 
-/** Returns the errors that the project's installed compiler finds in the new files of a folder. */
-export function checkNewFiles(workspace: Workspace, changes: readonly Change[], folder: string): readonly string[] {
+/**
+ * Returns the errors that the project's installed compiler finds in the new TypeScript files of a folder, as
+ * `file:line message`. Returns null if they cannot be checked, as while a package has to be installed or built.
+ */
+export function checkNewFiles(
+  workspace: Workspace,
+  changes: readonly Change[],
+  folder: string,
+): readonly string[] | null {
   const files = changes.filter(
     ({ file, before }) => before === null && file.endsWith('.ts') && isInFolder(file, folder) && !isOfTests(file),
   );
+  if (files.length === 0) return [];
   const tsconfig = findTsconfig(workspace, `${folder}/x.ts`);
-  if (files.length === 0 || tsconfig === null || !hasInstall(workspace, `${folder}/x.ts`)) return [];
+  if (tsconfig === null || !hasInstall(workspace, `${folder}/x.ts`)) return null;
   const absolute = (file: string): string => path.resolve(workspace.root, file);
-  const texts = new Map(files.map(({ file, after }) => [absolute(file), after ?? '']));
-  return errorsOfOwnCompiler(workspace.root, absolute(tsconfig), texts);
+  const found = errorsOfOwnCompiler(
+    absolute(tsconfig),
+    new Map(files.map(({ file, after }) => [absolute(file), after ?? ''])),
+  );
+  const errors = files.flatMap(({ file }) => (found?.get(absolute(file)) ?? []).map((error) => ({ ...error, file })));
+  if (found === null || errors.some(({ code }) => code === MISSING_MODULE)) return null;
+  return errors.map(({ file, line, message }) => `${file}:${line} ${message}`);
 }
 
 /** Checks the files of one tsconfig; what they import is as the other changes make it. */
 function checkUnder(
   workspace: Workspace,
-  tsconfig: string,
+  tsconfigFile: string,
   own: readonly Change[],
   files: readonly Change[],
 ): TypesCheck | null {
-  const absolute = (file: string): string => path.resolve(workspace.root, file);
-  const options = compilerOptions(absolute(tsconfig));
   if (!hasInstall(workspace, own[0]?.file ?? '') || own.some(({ file }) => lacksRuntime(workspace, file))) return null;
-  const texts = (when: 'before' | 'after'): ReadonlyMap<string, string> =>
+  const absolute = (file: string): string => path.resolve(workspace.root, file);
+  const tsconfig = absolute(tsconfigFile);
+  const options = compilerOptions(tsconfig);
+  const texts = (when: 'before' | 'after'): Texts =>
     new Map(files.map((change) => [absolute(change.file), change[when] ?? '']));
-  const after = programOf(texts('after'), options);
-  const failing = own
-    .map(({ file, before: old }) => ({ file, isNew: old === null, found: messages(after, absolute(file)) }))
-    .filter(({ found }) => found.length > 0);
-  // An error in a generated file may come from typings that were written for an older compiler than ours.
-  const generated = failing.filter(({ isNew }) => isNew).map(({ file }) => absolute(file));
-  const accepted = acceptedByOwnCompiler(absolute(tsconfig), texts('after'), generated);
-  const left = failing.filter(({ file }) => !accepted.includes(absolute(file)));
-  const reserved = own.flatMap(({ file, before: old }) =>
-    reservedFields(after, absolute(file), old ?? '').map((text) => `${file}: ${text}`),
-  );
-  if (left.length === 0) return { errors: [], reserved };
-  const before = programOf(texts('before'), options);
+  const after = texts('after');
+  const names = new Map(own.map(({ file }) => [absolute(file), file]));
+  const { errors, isSubstitute } = findNewErrors({
+    tsconfig,
+    options,
+    before: texts('before'),
+    after,
+    files: [...names.keys()],
+    generated: own.filter(({ before }) => before === null).map(({ file }) => absolute(file)),
+  });
+  let program: ts.Program | undefined;
+  const reserved = own
+    .filter(addsEvent)
+    .flatMap(({ file, before }) =>
+      reservedFields((program ??= programOf(after, options)), absolute(file), before ?? '').map(
+        (text) => `${file}: ${text}`,
+      ),
+    );
   return {
-    errors: left.flatMap(({ file, found }) =>
-      surplus(messages(before, absolute(file)), found).map((message) => `${file}: ${message}`),
-    ),
+    errors: errors.map(({ file, message }) => `${names.get(file)}: ${message}`),
     reserved,
+    isComplete: !isSubstitute,
   };
 }
 
@@ -146,24 +176,38 @@ function isInstalled(workspace: Workspace, file: string, name: string): boolean 
   );
 }
 
-/** Messages of new `integrationEvent(…)` calls that have, by their type, an `eventId`, or an `occurredAt` that is not a time. */
+function addsEvent({ file, before, after }: Change): boolean {
+  return after?.includes('integrationEvent') === true && findNewEvents(parse(file, after), before ?? '').length > 0;
+}
+
+/** Returns the messages of the `integrationEvent(…)` calls that the old text does not have. */
+function findNewEvents(source: ts.SourceFile, old: string): readonly ts.Expression[] {
+  const found: ts.Expression[] = [];
+  const visit = (node: ts.Node): void => {
+    ts.forEachChild(node, visit);
+    if (
+      ts.isCallExpression(node) &&
+      node.expression.getText(source) === 'integrationEvent' &&
+      !old.includes(node.getText(source))
+    )
+      found.push(...node.arguments.slice(0, 1));
+  };
+  visit(source);
+  return found;
+}
+
+/** Describes each new event whose message has, by its type, an `eventId`, or an `occurredAt` that is not a time. */
 function reservedFields(program: ts.Program, file: string, old: string): readonly string[] {
   const source = program.getSourceFile(file);
   const checker = program.getTypeChecker();
   const found: string[] = [];
-  const visit = (node: ts.Node): void => {
-    ts.forEachChild(node, visit);
-    if (!ts.isCallExpression(node) || node.expression.getText() !== 'integrationEvent' || old.includes(node.getText()))
-      return;
-    const [message] = node.arguments;
-    if (message === undefined) return;
+  for (const message of source === undefined ? [] : findNewEvents(source, old)) {
     const type = checker.getTypeAtLocation(message);
     if (type.getProperty('eventId') !== undefined) found.push("an 'eventId' of its own");
     const time = type.getProperty('occurredAt');
     if (time !== undefined && !isTime(checker.getNonNullableType(checker.getTypeOfSymbolAtLocation(time, message))))
       found.push("an 'occurredAt' that is neither a Date nor a string");
-  };
-  if (source !== undefined) visit(source);
+  }
   return found;
 }
 
@@ -181,23 +225,4 @@ function findTsconfig(workspace: Workspace, file: string): string | null {
       .map((directory) => `${directory}tsconfig.json`)
       .find((candidate) => workspace.read(candidate) !== null) ?? null
   );
-}
-
-function messages(program: ts.Program, file: string): readonly string[] {
-  const source = program.getSourceFile(file);
-  return source === undefined
-    ? []
-    : program
-        .getSemanticDiagnostics(source)
-        .map((diagnostic) => ts.flattenDiagnosticMessageText(diagnostic.messageText, ' ').slice(0, 300));
-}
-
-function surplus(before: readonly string[], after: readonly string[]): readonly string[] {
-  const left = [...before];
-  return after.filter((message) => {
-    const index = left.indexOf(message);
-    if (index === -1) return true;
-    left.splice(index, 1);
-    return false;
-  });
 }

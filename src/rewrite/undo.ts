@@ -59,13 +59,13 @@ export function verifyUndo(workspace: Workspace, config: Config, plan: UndoPlan)
   }
   const used = leftover(after, changes);
   if (used !== null) return toFailure(workspace, 'still-used', `Other code uses what this rewrite added: ${used}.`, []);
-  const types =
-    checkTypes(
-      workspace,
-      [...changes.filter(({ file }) => isSource(file)), ...findImporters(workspace, changes)],
-      serviceRoot(workspace, config, changes),
-    )?.errors ?? null;
-  if (types !== null && types.length > 0)
+  const check = checkTypes(
+    workspace,
+    [...changes.filter(({ file }) => isSource(file)), ...findImporters(workspace, changes)],
+    serviceRoot(workspace, config, changes),
+  );
+  const types = check?.errors ?? [];
+  if (types.length > 0)
     return toFailure(
       workspace,
       'type-errors',
@@ -80,7 +80,7 @@ export function verifyUndo(workspace: Workspace, config: Config, plan: UndoPlan)
     ofPhp === null ? 'stay' : 'follow',
   );
   if (differs !== null) return toFailure(workspace, 'scan-differs', differs, findOverlappingRewrites(workspace, plan));
-  return { reasons: [], typesChecked: types !== null };
+  return { reasons: [], typesChecked: check?.isComplete === true };
 }
 
 /**

@@ -94,3 +94,18 @@ test('a JSON scan into a file shows the progress of its planning', async () => {
   expect(stderr).toContain('Planning rewrites 2 of 2');
   expect(JSON.parse(stdout)).toHaveProperty('findings.length', 2);
 });
+
+test('the first set-up analyses the project once, and announces its type check', async () => {
+  const manifest = JSON.stringify({ name: 'orders', dependencies: { knex: '3', pg: '8', bullmq: '5' } });
+  const source = `import { Queue } from 'bullmq';
+import knex from 'knex';
+const db = knex({ client: 'pg' });
+export async function place(order: object) {
+  await db('orders').insert(order);
+  await new Queue('mail').add('placed', order);
+}`;
+  const project = temporaryProject({ 'package.json': manifest, 'tsconfig.json': '{}', 'src/orders.ts': source });
+  pretendSlowTerminal();
+  const { stderr } = await outboxify(['migration', 'outbox', '--no-color'], { cwd: project });
+  expect(stderr.match(/Reading files 1 of|Checking types/g)).toEqual(['Reading files 1 of', 'Checking types']);
+});

@@ -42,6 +42,7 @@ test("set-up warns if the project's compiler rejects the generated code", async 
     'tsconfig.json': JSON.stringify({
       compilerOptions: { target: 'es2022', lib: ['es2022'], module: 'commonjs', types: ['node', 'odd'] },
     }),
+    'node_modules/@outboxify/runtime/package.json': '{}',
     'node_modules/@types/odd/index.d.ts':
       "declare module '@outboxify/runtime' { export function configure(): void }\ndeclare module '@outboxify/runtime/*';\n",
   });
@@ -54,6 +55,12 @@ test("set-up warns if the project's compiler rejects the generated code", async 
     code: 'type-errors',
     message: expect.stringMatching(/rejects the generated code: src\/outbox\/\S+\.ts:\d+ /),
   });
+});
+
+test('set-up says that it has not checked types before the runtime is installed', async () => {
+  const cwd = temporaryProject({ ...withBull, 'tsconfig.json': '{}' });
+  const { stderr } = await outboxify(['migration', 'outbox'], { cwd });
+  expect(stderr).toContain('types-unchecked  The types of the generated code were not checked.');
 });
 
 test("a library's generated files are exempt from Oxlint", () => {

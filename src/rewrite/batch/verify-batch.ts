@@ -93,7 +93,7 @@ export function checkSeriesTypes({ workspace, config, onProgress }: RewriteInput
     const types = checkTypes(workspace, own, root, all);
     if (types === null) continue;
     for (const { file } of own) {
-      checked.add(file);
+      if (types.isComplete) checked.add(file);
       if ([...types.errors, ...types.reserved].some((error) => error.startsWith(`${file}: `))) failing.add(file);
     }
   }

@@ -54,7 +54,7 @@ export function verifyTypescript(input: VerificationInput): Verification {
   const analysis = analyseState('proposed', changed(input.workspace, input.changes), input.config, onProgress);
   const difference = compareRewrite({ before, after: analysis }, promised, 'stay');
   if (difference !== null) return { ...failed('scan-differs', adviseOnDifference(difference)), analysis };
-  return { problems: [], analysis, typesChecked: types !== null };
+  return { problems: [], analysis, typesChecked: types?.isComplete === true };
 }
 
 /**

@@ -78,6 +78,11 @@ export interface SetUp {
   readonly otherNotes: readonly Reason[];
 }
 
+const UNCHECKED: Reason = {
+  code: 'types-unchecked',
+  message: 'The types of the generated code were not checked. Compile once your dependencies are installed.',
+};
+
 export async function planSetUp(
   analyser: Analyser,
   project: SetUpProject,
@@ -185,7 +190,10 @@ export async function planSetUp(
       otherNotes: [],
     };
   const records = isWritten && generated !== null ? [writeGenerated(workspace, service, generated)] : [];
-  const typeErrors = findTypeErrors(project, service, changes);
+  const withPackage = withChanges(workspace, dependency?.changes ?? []);
+  if (isForNode) analyser.progress('Checking types…');
+  const typeErrors = checkNewFiles(withPackage, changes, service.outbox);
+  analyser.progress(null);
   return {
     ...result,
     changes: [
@@ -193,7 +201,7 @@ export async function planSetUp(
       ...chain(changes, dependency?.changes ?? []),
       ...(await formatNewChanges(workspace, [...kept.changes, ...records])),
     ],
-    compilerNotes: typeErrors,
+    compilerNotes: describeTypeErrors(typeErrors ?? []),
     followUps: [
       ...(dependency?.advice === undefined ? [] : [{ code: 'dependency-added', message: dependency.advice }]),
       ...plan.followUps,
@@ -211,6 +219,7 @@ export async function planSetUp(
       ...ownSchema(asked),
       ...kept.followUps,
       ...(writesCode ? findUntriedVersions(workspace, service) : []),
+      ...(typeErrors === null ? [UNCHECKED] : []),
     ],
   };
 }
@@ -239,8 +248,7 @@ async function findingsOfService(
   );
 }
 
-function findTypeErrors({ workspace }: Project, { outbox }: ServiceConfig, changes: readonly Change[]): Reason[] {
-  const [first, ...more] = checkNewFiles(workspace, changes, outbox);
+function describeTypeErrors([first, ...more]: readonly string[]): Reason[] {
   if (first === undefined) return [];
   const others = more.length === 0 ? '' : ` (and ${more.length} more)`;
   const message = `Your TypeScript rejects the generated code: ${first.replace(/\.$/, '')}${others}. This is a bug of outboxify: report it with your tsconfig.json.`;

@@ -151,6 +151,8 @@ export const notices: Readonly<Record<string, string>> = {
   'topic-name': "A route has no valid Kafka topic. A topic's name has only letters, digits, '.', '_' and '-'.",
   'traceparent-not-filled': "The PHP code leaves the column 'traceparent' empty. A trace context in a stamp is kept.",
   'transactions-hidden': 'The database user cannot see the transactions of others. Grant it pg_read_all_stats.',
+  'types-unchecked':
+    'The generated code could not be checked by your TypeScript, as while a package is not installed. Compile it.',
   'unknown-consumer':
     'Existing inbox rows have no consumer, and get a placeholder. Write the real name into the migration, or their messages can be processed again.',
   'unknown-database': "The service's database cannot be detected from its drivers. Name it with '--database'.",
