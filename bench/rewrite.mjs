@@ -1,16 +1,18 @@
-// Measures the CPU time of one rewrite, with its type check and without a cache, in a NestJS service of 200 files.
+// Measures the CPU time of the commands that change a NestJS service of 200 files, with their compiler and after a scan.
 //   npm run build && node bench/rewrite.mjs [--beside <another checkout>]
-// With `--beside`, it also prints the ratio to that checkout in the same run.
+// With `--beside`, it also prints the ratios to that checkout in the same run. It needs bash.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { installInRepository } from '../scripts/installed-runtime.mjs';
 
 const checkout = fileURLToPath(new URL('..', import.meta.url));
 const { values: flags } = parseArgs({ options: { beside: { type: 'string' } } });
-const reportCpu = 'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.cpuUsage())))';
+/** The shell counts the time of a compiler's process only if Node has seen it end. */
+const awaitChildren = 'data:text/javascript,process.once("beforeExit",()=>setTimeout(()=>{},200))';
 
 const entity = (n) => `import { Column, Entity, PrimaryGeneratedColumn } from 'typeorm';
 
@@ -26,9 +28,6 @@ import { ClientProxy } from '@nestjs/microservices';
 import { InjectRepository } from '@nestjs/typeorm';
 import { Repository } from 'typeorm';
 import { Item${n} } from './item-${n}.entity';
-import { installInRepository } from '../scripts/installed-runtime.mjs';
-
-await installInRepository();
 
 @Injectable()
 export class Service${n} {
@@ -49,6 +48,13 @@ export class Service${n} {
 }
 `;
 
+const appModule = `import { Module } from '@nestjs/common';
+import { TypeOrmModule } from '@nestjs/typeorm';
+
+@Module({ imports: [TypeOrmModule.forRoot({ type: 'postgres', autoLoadEntities: true })] })
+export class AppModule {}
+`;
+
 function createService() {
   const folder = mkdtempSync(path.join(tmpdir(), 'outboxify-bench-'));
   const write = (file, text) => writeFileSync(path.join(folder, file), text);
@@ -57,6 +63,7 @@ function createService() {
   mkdirSync(path.join(folder, 'src'));
   write('package.json', JSON.stringify({ dependencies: Object.fromEntries(packages.map((name) => [name, '*'])) }));
   write('tsconfig.json', JSON.stringify({ compilerOptions: { ...compilerOptions, skipLibCheck: true } }));
+  write('src/app.module.ts', appModule);
   for (let n = 0; n < 100; n += 1) {
     write(`src/item-${n}.entity.ts`, entity(n));
     write(`src/item-${n}.service.ts`, service(n));
@@ -65,31 +72,41 @@ function createService() {
   return folder;
 }
 
-/** Returns the seconds of CPU that the rewrite of each handler takes. */
-function measure(tool, handlers) {
+/** Returns the seconds of CPU that each command takes. */
+function measure(tool) {
   const cwd = createService();
-  const run = (...args) =>
-    spawnSync(process.execPath, ['--import', reportCpu, path.resolve(tool, 'bin/outboxify.js'), ...args], {
-      cwd,
-      encoding: 'utf8',
-    });
+  const node = [process.execPath, '--import', awaitChildren, path.resolve(tool, 'bin/outboxify.js')];
+  const run = (command) => {
+    const script = 'TIMEFORMAT="%U %S"; time "$@"';
+    const options = { cwd, encoding: 'utf8', env: { ...process.env, LC_ALL: 'C' }, maxBuffer: 2 ** 26 };
+    const { status, stdout, stderr } = spawnSync('bash', ['-c', script, 'bash', ...node, ...command.split(' ')], options);
+    const isUnchecked = command.startsWith('rewrite') && (stdout + stderr).includes('not checked');
+    if (status > (command === 'scan' ? 1 : 0) || isUnchecked) throw new Error(stdout + stderr);
+    const [user, system] = stderr.trim().split('\n').at(-1).split(' ').map(Number);
+    return [command, user + system];
+  };
   try {
     run('init');
-    run('migration', 'outbox', '--write');
-    return handlers.map((handler) => {
-      const { status, stdout, stderr } = run('rewrite', handler, '--to', 'dual-publish', '--no-cache');
-      if (status !== 0 || (stdout + stderr).includes('not checked')) throw new Error(stdout + stderr);
-      const { user, system } = JSON.parse(stderr.trim().split('\n').at(-1));
-      return (user + system) / 1e6;
-    });
+    run('scan');
+    const setUp = run('migration outbox --write');
+    run('scan');
+    const commands = [
+      'explain Service7.add',
+      'rewrite Service7.add --to dual-publish',
+      'rewrite Service7.tell --to dual-publish',
+      'rewrite --all',
+    ];
+    return new Map([setUp, ...commands.map(run)]);
   } finally {
     rmSync(cwd, { recursive: true });
   }
 }
 
-const [explicit, captured] = measure(checkout, ['Service7.add', 'Service7.tell']);
-console.log(`explicit ${explicit.toFixed(1)} s, captured ${captured.toFixed(1)} s of CPU`);
-if (flags.beside !== undefined) {
-  const [other] = measure(flags.beside, ['Service7.add']);
-  console.log(`explicit: ${(explicit / other).toFixed(2)} of ${other.toFixed(1)} s in ${flags.beside}`);
+await installInRepository();
+const own = measure(checkout);
+const other = flags.beside === undefined ? null : measure(flags.beside);
+for (const [command, seconds] of own) {
+  const before = other?.get(command);
+  const ratio = before === undefined ? '' : `, ${(seconds / before).toFixed(2)} of ${before.toFixed(1)} s`;
+  console.log(`${command}: ${seconds.toFixed(1)} s of CPU${ratio}`);
 }
