@@ -97,6 +97,12 @@ export const RENEWED_ON_READ = byPattern(
   /token|session|credential|secret|auth|cookie|setting|config|quota|usage|counter|sequence|connection|client/i,
 );
 
+/** A function such as `signingKey` or `refreshCredentials` gives what a caller needs for other work. */
+export const CREDENTIAL_FUNCTION = byPattern(
+  'credential-function',
+  /(?:token|credential|secret|key|cipher|connection|signature)s?(?:id|pair)?$/i,
+);
+
 /** An operation such as `upsert` or `save` may create the row. */
 export const UPSERT_OPERATION = byPattern(
   'upsert-operation',

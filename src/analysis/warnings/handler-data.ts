@@ -22,9 +22,8 @@ export interface Links {
   /** The handler gives any data to the write, or to the publish. */
   readonly isWriteGivenData: boolean;
   readonly isPublishGivenData: boolean;
-  /** The message is made from the answer of the call that writes, or the other way round. */
+  /** The message is made from the answer of the call that writes. */
   readonly sendsAnswer: boolean;
-  readonly writesAnswer: boolean;
 }
 
 export interface HandlerData {
@@ -71,7 +70,6 @@ export function handlerDataIn(program: Program): HandlerData {
       isWriteGivenData: written.variables.length > 0,
       isPublishGivenData: sent.variables.length > 0,
       sendsAnswer: sent.expressions.some(({ fact }) => fact === writing?.fact),
-      writesAnswer: written.expressions.some(({ fact }) => fact === publishing?.fact),
     };
   };
   return { callAt, linksOf };

@@ -7,9 +7,11 @@
  *   await insert(input).catch((cause) => { throw new OrderError(cause); });
  */
 import { ts } from '../../../core/typescript.js';
-import { isFunctionNode, unwrap } from '../../../editing/ast.js';
-import { bindingNames } from '../../../editing/scope.js';
+import { enclosingFunction, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
+import { bindingNames, findVariable, identifiersIn, isReference } from '../../../editing/scope.js';
+import { refuse } from '../../engine/refusal.js';
 import { methodOf } from '../reading/code/method-name.js';
+import { describe } from '../reading/code/steps.js';
 import { alwaysFails, isRejection } from '../reading/code/uses.js';
 
 export type Target = ts.BindingName | ts.ArrayLiteralExpression | ts.ObjectLiteralExpression;
@@ -50,6 +52,29 @@ export function readAwaiting(statement: ts.Statement): AwaitingStatement | null 
   if (operatorToken.kind !== ts.SyntaxKind.EqualsToken || !isTarget || !names.every((name) => name !== null))
     return null;
   return readValue(right, { target, names, isAssignment: true });
+}
+
+/** Refuses an assignment that a function may read. Called by the moved publish, it would run before the variable has its value. */
+export function checkCapturedTargets(statement: ts.Statement, { isAssignment, names }: AwaitingStatement): void {
+  const own = enclosingFunction(statement);
+  for (const name of isAssignment ? names : []) {
+    const variable = findVariable(statement, name);
+    const scope = (variable && enclosingFunction(variable)) ?? statement.getSourceFile();
+    const isEarlierReader = (use: ts.Identifier): boolean => {
+      const reader = ts.findAncestor(use, (node) => isFunctionNode(node) && enclosingFunction(node) === own);
+      if (own === null || !isInside(use, own)) return enclosingFunction(use) !== enclosingFunction(variable ?? scope);
+      return reader !== undefined && (reader.end <= statement.pos || ts.isFunctionDeclaration(reader));
+    };
+    const use = identifiersIn(scope).find(
+      (each) =>
+        each.text === name && isReference(each) && findVariable(each, name) === variable && isEarlierReader(each),
+    );
+    if (use !== undefined)
+      refuse(
+        'reassigned-variable',
+        `${describe(statement)} sets a variable that another function reads: ${describe(use)}.`,
+      );
+  }
 }
 
 /** Returns the variables of a pattern, and null for each part that a declaration could not have, or that computes. */

@@ -7,7 +7,7 @@ import { refuse } from '../../engine/refusal.js';
 import { describe, fileOf, levelsOf, type TraceFrame } from '../reading/code/steps.js';
 import { findExits } from '../reading/values/exits.js';
 import { makeAsync, toBlock } from '../writing/edits/wrap.js';
-import { readAwaiting, type Target } from './awaiting.js';
+import { checkCapturedTargets, readAwaiting, type Target } from './awaiting.js';
 import { checkNarrowing } from './inert-code.js';
 import { checkLoops } from './loops.js';
 import { findMockingTest } from './mocks.js';
@@ -60,6 +60,7 @@ export function placeInOwnTransaction(state: FormState, ending: Ending, own: Own
   const call = own.opener.frame === frame ? own.opener.node : own.opener.frame.site;
   if (awaiting === null || awaiting.takesPart || unwrap(awaiting.value) !== call)
     refuse('transaction-shape', `${describe(statement)} does more than await the transaction and keep its result.`);
+  checkCapturedTargets(statement, awaiting);
   const { target, names } = awaiting;
   const needed = listNeeded(tail, names);
   const result = needed.length === 0 ? null : target;

@@ -192,6 +192,15 @@ async function timed(work) {\nawait work();\n}\n`;
   );
 
   it.each([
+    ['(data, options, attempts = 3)', '{ attempts, repeat: options.repeat }', '{ repeat: { every: 900 } }'],
+    ['(data, repeat)', '{ repeat }', '{ every: 900 }'],
+  ])('refuses a job that repeats through a wrapper with the parameters %s', async (parameters, options, given) => {
+    const more = `async function enqueue${parameters} {\nawait queue.add('due', data, ${options});\n}
+exports.stop = (key) => queue.removeRepeatableByKey(key);\n`;
+    expect((await rewrite(`${SAVE}\nawait enqueue({ id }, ${given});`, more)).refusal).toContain('repeatable job');
+  });
+
+  it.each([
     [true, '{ id, isOff }', 'deduplication: { id, ttl: 900, replace: true }'],
     [true, 'isOff', 'deduplication: { id, keepLastIfActive: true }'],
     [false, '{ id, userId: isOff }', 'deduplication: { id, ttl: 900, replace: true }'],

@@ -76,6 +76,10 @@ const onKnex = {
     CALLBACK,
     replacingError("[flag] = await db.transaction((trx) => trx('loans').insert({ id }).returning('*'));"),
   ],
+  patternReadByClosure: [
+    'reassigned-variable',
+    "let loan;\nconst tell = () => queue.add('lent', { id: loan.id });\n[loan] = await db('loans').insert({ id }).returning('*');\nawait tell();",
+  ],
   patternWithDefault: ['write-not-awaited', replacingError("[loan = fail()] = await db('loans').insert({ id });")],
   patternWithField: ['write-not-awaited', replacingError("[flag.loan] = await db('loans').insert({ id });")],
   partThatMayThrow: [

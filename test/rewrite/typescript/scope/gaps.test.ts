@@ -411,6 +411,8 @@ it('follows a row to its model through lists, objects, calls and types', async (
       'const boxes = [{ held: new Entry() }]; for (const box of boxes) box.held = new Loan(); await boxes[0].held.save();',
     unknown: `const entries = [{ row: new Entry() }, ...given]; ${SAVE_ALL}`,
     related: 'const entry = await Entry.create(); await entry.loan.save();',
+    configured: 'const { current } = settings; await current.create();',
+    inherited: 'await new LoanShelf().add();',
   };
   const withProtection = (prefix, bodies, protection) =>
     Object.entries(bodies).map(([name, body]) => [`${prefix}${name}`, [body, protection]]);
@@ -433,6 +435,10 @@ Loan.afterSave(async ({ tells }) => { if (tells) await fetch('/tell'); });
 Loan.afterBulkCreate(async ({ tells }) => { if (tells) await fetch('/tell'); });
 async function saveAll(entries) { for (const entry of entries) await entry.row.save(); }
 async function insertAll(options) { const { model, rows } = options; for (const row of rows) await model.bulkCreate([row]); }
+const settings = { current: Entry };
+export function useLoans() { settings.current = Loan; }
+class Shelf { model = Entry; async add() { await this.model.create(); } }
+class LoanShelf extends Shelf { model = Loan; }
 function addLoan(list) { list.push({ row: new Loan() }); }
 ${toFunctions(handlers)}`;
   const stated = await protectionsOf(
@@ -440,6 +446,22 @@ ${toFunctions(handlers)}`;
     [],
   );
   expect(stated).toEqual({ ...expected(handlers), entryMade: 'all-writes' });
+});
+
+it('lets a row that is built with its related rows reach their hooks', async () => {
+  const handlers = {
+    saving: ["const entry = Entry.build({ loans: given }, { include: ['loans'] }); await entry.save();", 'conditional'],
+  };
+  const source = `${queues}
+import { Model, Sequelize } from 'sequelize';
+export const db = new Sequelize('postgres://');
+class Loan extends Model {}
+class Entry extends Model {}
+Entry.hasMany(Loan, { as: 'loans' });
+Loan.afterSave(async ({ tells }) => { if (tells) await fetch('/tell'); });
+${toFunctions(handlers)}`;
+  const files = { 'package.json': manifest('sequelize', 'sequelize-cli'), 'src/loans.ts': source };
+  expect(await protectionsOf(files, [])).toEqual(expected(handlers));
 });
 
 it('knows a model whose base class an index file exports, and lets only a deletion cascade to hooks', async () => {

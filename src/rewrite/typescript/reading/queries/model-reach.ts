@@ -12,6 +12,7 @@ import type { QueryStep } from '../code/steps.js';
 import { keyOf, propertiesOf } from '../values/origins.js';
 import { listHeldModels } from './held-models.js';
 import { findModel, findModelOfReceiver, nameOfModel, withBaseClasses, type Model } from './model-definitions.js';
+import { mayBeOverridden } from './overridden-models.js';
 
 /** `unknown`: the source does not show the query's model. */
 export type Reach = 'own' | 'possible' | 'none' | 'unknown';
@@ -22,6 +23,8 @@ const USES_RELATIONS = /relat|join|Graph|include|populate|with|eager/i;
 const IMPLICIT_LOADS = /\beager: true|\b[dD]efaultScope\b/;
 const IMPLICIT_WRITES = /\bcascade\s*:/;
 const IMPLICIT_DELETES = /\bhooks: true/;
+/** A new row that is built with `include` saves its related rows too. */
+const BUILT_WITH_RELATED = /(?:\.(?:build|bulkBuild)|\bnew \w+)\([^;]{0,400}?\binclude\s*[:,}]/;
 const RELATION = /\b(?:belongsTo(?:Many)?|has(?:One|Many)|(?:One|Many)To(?:One|Many)|modelClass)\b/i;
 const MAX_INCLUDE_DEPTH = 6;
 
@@ -34,6 +37,7 @@ export function findReach(code: Code, query: QueryStep, model: Model): Reach {
 
 /** Returns the models of which a query is made on one. */
 const listModels = oncePerView((code, query: QueryStep): readonly Model[] => {
+  if (mayBeOverridden(code, query.root)) return [];
   const named = findModel(code, findRepositoryCall(query.node) ?? query.root);
   return named === null ? listHeldModels(code, query) : [named];
 });
@@ -46,6 +50,7 @@ function findReachFrom(code: Code, query: QueryStep, own: Model, model: Model): 
   if (action === 'read' && orm.joinsIncludes === true && !hasSeparateInclude(code, null)) return 'none';
   const hasImplicit =
     isInSources(code, action === 'read' ? IMPLICIT_LOADS : IMPLICIT_WRITES) ||
+    (ts.isCallExpression(node) && methodOf(node) === 'save' && isInSources(code, BUILT_WITH_RELATED)) ||
     (action !== 'read' && /destroy|remove|truncate/i.test(node.getText()) && isInSources(code, IMPLICIT_DELETES));
   const included = listIncludedBy(code, node);
   const named = listNamedModels(code, node);

@@ -93,7 +93,7 @@ function listSources(search: Search, node: ts.Node, path: Path): readonly Source
 }
 
 /** Any code that has an object may replace its property, so each assignment under that name counts. */
-function mayBeReplaced(code: Code, name: string): boolean {
+export function mayBeReplaced(code: Code, name: string): boolean {
   return isInSources(code, new RegExp(String.raw`(?<!\bthis)\.${RegExp.escape(name)}\s*[?|]*=[^=]`));
 }
 
