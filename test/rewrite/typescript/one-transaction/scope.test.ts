@@ -70,7 +70,7 @@ const plain = `(order) {\n  ${save}\n  await announce(order);\n}`;
 test('handlers that share a wrapper move one at a time, up to outbox-only', async () => {
   const { run, stages } = await service({ place: plain, renew: plain });
   await run('rewrite', 'place', '--to', 'dual-publish', '--write');
-  expect(await stages()).toEqual(['place dual-publish', 'renew legacy']);
+  expect(await stages()).toEqual(['renew legacy', 'place dual-publish']);
   const second = await run('rewrite', 'renew', '--to', 'dual-publish', '--write');
   expect(second.files.map((file) => file.path).filter((file) => file.startsWith('src/'))).toEqual(['src/orders.js']);
   await run('rewrite', 'place', '--to', 'outbox-only', '--force', 'test', '--write');
