@@ -8,7 +8,7 @@
  */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
-import { bindingNames, findVariable, identifiersIn, isReference } from '../../../editing/scope.js';
+import { bindingNames, findVariable, identifiersIn, isReference, referencedNames } from '../../../editing/scope.js';
 import { refuse } from '../../engine/refusal.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { describe } from '../reading/code/steps.js';
@@ -75,6 +75,20 @@ export function checkCapturedTargets(statement: ts.Statement, { isAssignment, na
         `${describe(statement)} sets a variable that another function reads: ${describe(use)}.`,
       );
   }
+}
+
+/** Refuses an assignment inside the transaction that a `catch` or `finally` reads: after a failed commit, it would see a row that is gone. */
+export function checkFailureReaders(statement: ts.Statement, { names, catching }: AwaitingStatement): void {
+  const readers: (ts.Node | undefined)[] = [catching?.arguments[0]];
+  for (let node: ts.Node = statement; !isFunctionNode(node) && !ts.isSourceFile(node); node = node.parent)
+    if (ts.isTryStatement(node.parent) && node.parent.tryBlock === node)
+      readers.push(node.parent.catchClause, node.parent.finallyBlock);
+  const reader = readers.find((each) => each !== undefined && names.some((name) => referencedNames(each).has(name)));
+  if (reader !== undefined)
+    refuse(
+      'reassigned-variable',
+      `If the commit fails, ${describe(reader)} would read the result of ${describe(statement)}.`,
+    );
 }
 
 /** Returns the variables of a pattern, and null for each part that a declaration could not have, or that computes. */

@@ -11,7 +11,7 @@ import { refuse } from '../../engine/refusal.js';
 import { describe, fileOf, isInFailurePath, isWrite, rangeOf, type QueryStep } from '../reading/code/steps.js';
 import { stepsUnder } from '../reading/trace/step-index.js';
 import { toBlock } from '../writing/edits/wrap.js';
-import { checkCapturedTargets, readAwaiting, type AwaitingStatement } from './awaiting.js';
+import { checkCapturedTargets, checkFailureReaders, readAwaiting, type AwaitingStatement } from './awaiting.js';
 import { checkNarrowing } from './inert-code.js';
 import { checkWriteStatement, listOwnQueries, passHandle } from './new-transaction.js';
 import { placeInOwnTransaction } from './own-placement.js';
@@ -148,7 +148,8 @@ function planWrap(
   const readsItself = assigned.some((name) => referencedNames(value).has(name));
   if (readsItself && state.code.context.service.database === 'mongodb')
     refuse('reassigned-variable', `${describe(statement)} would run again with each attempt of the transaction.`);
-  if (!readsItself) checkCapturedTargets(statement, last);
+  if (readsItself) checkFailureReaders(statement, last);
+  else checkCapturedTargets(statement, last);
   checkNames(tail, statement, []);
   checkNarrowing(state.code, [value, ...listMoved(tail)], readsItself ? [] : assigned);
   const [database, ...others] = new Set(writes.map((write) => passHandle(state, frame, write, handle)));

@@ -80,6 +80,10 @@ const onKnex = {
     'reassigned-variable',
     "let loan;\nconst tell = () => queue.add('lent', { id: loan.id });\n[loan] = await db('loans').insert({ id }).returning('*');\nawait tell();",
   ],
+  catchReadsReplacedInput: [
+    'reassigned-variable',
+    `let loan = { id };\ntry {\n[loan] = await db('loans').insert(loan).returning('*');\n} catch (cause) {\nthrow new RangeError(loan.id);\n}\n${send}`,
+  ],
   patternWithDefault: ['write-not-awaited', replacingError("[loan = fail()] = await db('loans').insert({ id });")],
   patternWithField: ['write-not-awaited', replacingError("[flag.loan] = await db('loans').insert({ id });")],
   partThatMayThrow: [
