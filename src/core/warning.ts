@@ -15,7 +15,7 @@ export type WarningReason =
   | 'reply'
   /** It is made from the answer of an outside call, and the write comes later and uses none of its data. */
   | 'outside-call'
-  /** The write or the message is made at times by a function that is called for its answer, and no data joins them. */
+  /** The write or the message comes from a call that has another purpose, such as a key that is made once. */
   | 'side-effect';
 
 /** Why a finding that would be an error is only a warning. Its place is that of the evidence. */

@@ -67,3 +67,28 @@ it('keeps the names that a costly helper gives its queues and workers', () => {
   expect(findings.map(({ publish }) => publish.destination)).toEqual(['q11']);
   expect(subscribers.map(({ destination }) => destination)).not.toContain(null);
 });
+
+it('follows a large handler again for a caller that has just written, however deep that lies', () => {
+  const callers = lines(
+    3,
+    (index) => `async function first${index}(db, crate) { await second${index}(db, crate); }
+    async function second${index}(db, crate) { await third${index}(db, crate); }
+    async function third${index}(db, crate) { await fourth${index}(db, crate); }
+    async function fourth${index}(db, crate) {
+      await db.query('INSERT INTO crates VALUES ($1)', [crate]);
+      await ship(crate);
+    }`,
+  );
+  const { findings } = scan(`
+    async function ship(crate) {
+      ${lines(400, (index) => `if (crate.isOdd${index}) throw new Error('odd');`)}
+      ${lines(400, (index) => `if (crate.isHeavy${index}) throw new Error('heavy');`)}
+      if (crate.isNew) await pool.query('INSERT INTO shipments DEFAULT VALUES');
+      await jobs.add('shipped', crate);
+    }
+    ${callers}
+    export async function start(kind, crate) {
+      ${lines(3, (index) => `if (kind === ${index}) return await first${index}(pool, crate);`)}
+    }`);
+  expect(findings.map(({ handler }) => handler.name).sort()).toEqual(['fourth0', 'fourth1', 'fourth2', 'ship']);
+});

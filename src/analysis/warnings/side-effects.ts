@@ -1,4 +1,4 @@
-// A message does not announce a write if either is made by the way, in a call that has another purpose, and no data joins the two.
+// Finds evidence that a write or its message is only a side effect of a call that has another purpose.
 import { oncePerObject } from '../../core/memo.js';
 import { isWithin, type Span } from '../../core/place.js';
 import type { Warning } from '../../core/warning.js';
@@ -85,7 +85,7 @@ function isNamedLookup({ callee: { name } }: CallNode): boolean {
   return BACKFILLING_LOOKUP.test(own) && !MUTATING_LOOKUP.test(own) && !own.startsWith('ensure');
 }
 
-/** A request publishes far below, and the write stores its answer afterwards: a meter counts the bytes. */
+/** A request publishes far below, as a meter of its bytes does, and a later write shares no data with that message. */
 function findByProduct(meeting: Meeting, tools: Tools): Warning | null {
   const calls = listCalls(meeting.pair.publish.stack, meeting);
   const [first] = calls;
